@@ -3,6 +3,7 @@
 mod approval;
 mod backup;
 mod console;
+mod copilot;
 mod custody;
 mod escrow;
 mod import;
@@ -18,6 +19,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use self::console::ConsoleArguments;
+pub use self::copilot::{AskArguments, McpArguments};
 pub use self::custody::{
     EraseArguments, ErasureAction, HoldAction, KeyringAction, KeyringArguments, PlaceArguments,
     StepArguments,
@@ -127,6 +129,10 @@ pub enum Command {
         #[command(subcommand)]
         action: TierAction,
     },
+    /// Answer a question in plain words, with citations
+    Ask(AskArguments),
+    /// Give a language model tools to read a graph, by the Model Context Protocol
+    Mcp(McpArguments),
     /// Check a receipt, or all that a data directory holds
     Verify(VerifyArguments),
     /// Tell what an import or an export did, with the proof of each step

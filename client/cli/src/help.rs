@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use crate::args::Arguments;
 
 /// The subcommands by group, the everyday ones first.
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 8] = [
     (
         "Everyday commands",
         &[
@@ -24,6 +24,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "verify", "replay", "receipts", "audit", "disclose", "manifest", "key", "witness",
         ],
     ),
+    ("Copilots", &["ask", "mcp"]),
     ("Access", &["policy", "approval", "flag", "psi"]),
     (
         "Holds and personal data",

@@ -63,6 +63,12 @@ pub fn run() -> ExitCode {
         Command::Tier { action } => {
             commands::past::tier(&reachable(&action.listing().server), &action)
         }
+        Command::Ask(arguments) => {
+            commands::copilot::ask::run(&reachable(&arguments.server), &arguments)
+        }
+        Command::Mcp(arguments) => {
+            commands::copilot::mcp::run(&reachable(&arguments.server), &arguments)
+        }
         Command::Verify(arguments) => commands::verify::verify(&data, &arguments),
         Command::Manifest(arguments) => {
             commands::manifest::manifest(&reachable(&arguments.server), &arguments)

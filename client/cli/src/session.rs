@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_config::settings::Engine;
+use retrograph_copilot::Copilot;
 use retrograph_daemon::{SessionError, attach_cold_tier, attach_custody, limit_queries};
 use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
@@ -40,6 +41,7 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     limit_queries(&database, &settings::of_engine()?)?;
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
+    Copilot::attach(&database);
     Ok(database)
 }
 
@@ -53,6 +55,7 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     limit_queries(&database, engine)?;
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
+    Copilot::attach(&database);
     Ok(database)
 }
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_budgets::Budgets;
+use retrograph_copilot::Copilot;
 use retrograph_identity::DirectoryError;
 use retrograph_partners::Partners;
 use retrograph_privacy::BasicComposition;
@@ -338,11 +339,12 @@ impl Server {
                 })?
             }
         };
+        let copilot = Copilot::attach(&database);
         let shared = Arc::new(Shared {
             database,
             access: options.access,
             workers: Workers::new(options.workers_max),
-            metrics: Metrics::new(Budgets::new(BasicComposition)),
+            metrics: Metrics::new(Budgets::new(BasicComposition), copilot),
             turns: AdmissionController::new(&options.turns),
             partners: Partners::new(options.psi.clone(), certificate.is_some()),
             traces,

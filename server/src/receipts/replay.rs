@@ -8,8 +8,8 @@ use retrograph_engine::functions::CallContext;
 use retrograph_engine::functions::Ending;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{
-    AsOf, Circumstances, Control, Drawn, Origin, Output, QueryError, RowSink, RunOptions, Source,
-    Views,
+    AsOf, Circumstances, Collected, Control, Drawn, Origin, Output, QueryError, RowSink,
+    RunOptions, Source, Views,
 };
 use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_graph::ids::{SystemTime, Version};
@@ -222,6 +222,40 @@ impl Database {
             columns: again.columns,
             differences,
         })
+    }
+
+    /// The answer of a receipt, with its rows in no particular order; `None` if its version now gives another answer. The
+    /// rows are those that the asker saw, so the caller must not show them to anyone else.
+    ///
+    /// # Errors
+    /// As for [`Self::replay`], or the query does not repeat.
+    pub fn answer_of(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+        ending: Ending,
+    ) -> Result<Option<Collected>, ReplayError> {
+        let replayer = Replayer {
+            ending,
+            visibility: None,
+        };
+        let asking = Asking::new(self, graph, statement, opening, &replayer)?;
+        let again = asking.fitting(|options| asking.answer(options, true), |again| again.root);
+        let fits = again
+            .as_ref()
+            .is_ok_and(|again| again.root == statement.answer);
+        if let Some(excuse) = asking.excuse(again.as_ref().map(|again| &again.drawn), fits) {
+            return Err(excuse);
+        }
+        let Answer { columns, rows, .. } = again?;
+        let rows = rows
+            .into_values()
+            .flat_map(|(count, row)| (0..count).map(move |_| row.clone()));
+        Ok(fits.then(|| Collected {
+            columns,
+            rows: rows.collect(),
+        }))
     }
 
     /// The proof that one row was in the answer of a receipt, without the others; `None` if the answer has fewer rows.

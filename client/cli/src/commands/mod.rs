@@ -5,6 +5,7 @@ pub mod backup;
 pub mod cluster;
 pub mod config;
 pub mod console;
+pub mod copilot;
 pub mod custody;
 pub mod disclose;
 pub mod export;

@@ -49,14 +49,15 @@ pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
 }
 
 /// Begins conversations, in any thread.
-pub type Opener<'o> = dyn Fn() -> Result<Box<dyn Conversation>, Failure> + Sync + 'o;
+pub type Opener<'o> = dyn Fn() -> Result<Box<dyn Conversation>, Failure> + Send + Sync + 'o;
 
 /// Begins a conversation where the graphs are.
 pub fn begin(place: &Place, arguments: &QueryArguments) -> Result<Box<dyn Conversation>, Failure> {
     opener(place, arguments)?()
 }
 
-fn opener<'o>(place: &'o Place, arguments: &QueryArguments) -> Result<Box<Opener<'o>>, Failure> {
+/// Opens the data directory, if the graphs are in one, and returns what begins conversations.
+pub fn opener(place: &Place, arguments: &QueryArguments) -> Result<Box<Opener<'static>>, Failure> {
     match place {
         Place::Here(data) => {
             let database = match arguments.only_looks {
@@ -71,7 +72,8 @@ fn opener<'o>(place: &'o Place, arguments: &QueryArguments) -> Result<Box<Opener
         }
         Place::There(server) => {
             server.refuse_local(&arguments.actor, &arguments.import_dir)?;
-            Ok(Box::new(move || Ok(Box::new(Remote::open(server)?))))
+            let server = server.clone();
+            Ok(Box::new(move || Ok(Box::new(Remote::open(&server)?))))
         }
     }
 }

@@ -88,6 +88,7 @@ impl Place {
 }
 
 /// A server, and what to know about it to connect.
+#[derive(Clone)]
 pub struct Server {
     endpoint: String,
     /// The data directory. A partner's server has none, and is sent no credentials but those that are named for it.

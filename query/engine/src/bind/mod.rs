@@ -28,6 +28,8 @@ mod time;
 mod time_range;
 mod write;
 
+pub use syntax::contains_aggregate;
+
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

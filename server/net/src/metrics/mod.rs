@@ -8,6 +8,7 @@ mod backups;
 mod cold;
 mod exposition;
 mod members;
+mod questions;
 mod requests;
 mod tenants;
 
@@ -19,6 +20,7 @@ pub use exposition::CONTENT_TYPE;
 use exposition::{Exposition, Kind};
 pub use requests::{End, Register, Requests};
 use retrograph_budgets::Budgets;
+use retrograph_copilot::Copilot;
 use retrograph_server::{Database, GraphStatistics};
 pub use tenants::{Tenant, Tenants};
 
@@ -34,6 +36,7 @@ pub struct Metrics {
     pub failed_logins: AtomicU64,
     /// The privacy budgets, which count their alerts.
     pub budgets: Arc<Budgets>,
+    copilot: Arc<Copilot>,
     started: SystemTime,
 }
 
@@ -48,9 +51,10 @@ pub struct Open {
 
 impl Metrics {
     /// Nothing counted yet.
-    pub fn new(budgets: Arc<Budgets>) -> Self {
+    pub fn new(budgets: Arc<Budgets>, copilot: Arc<Copilot>) -> Self {
         Self {
             budgets,
+            copilot,
             requests: Register::default(),
             failed_logins: AtomicU64::new(0),
             started: SystemTime::now(),
@@ -94,6 +98,7 @@ database.residency_refusals() as f64,
         write_queries(&mut out, turns);
         write_traces(&mut out, traces);
         write_engine(&mut out, database);
+        questions::write(&mut out, &self.copilot.statistics());
         write_storage(&mut out, database);
         if let Some(statistics) = database
             .repositories()

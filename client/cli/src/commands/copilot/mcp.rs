@@ -1,0 +1,187 @@
+//! `retrograph mcp`: gives the tools a data directory or a server.
+
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::net::TcpListener;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+use std::sync::Arc;
+
+use retrograph_graph::ids::Version;
+use retrograph_ingest::json;
+use retrograph_mcp::{Backend, Limits, Statement, Table, Tools};
+use retrograph_server::Wanted;
+
+use crate::args::{McpArguments, QueryArguments};
+use crate::commands::query::{self, Opener};
+use crate::conversation::Origin;
+use crate::evidence::read_text;
+use crate::failure::{Failure, Kind, chain};
+use crate::moment::{Moment, parse_instant};
+use crate::output::{Format, Printer};
+use crate::remote::Place;
+use crate::terminal;
+
+const TOKEN_BYTES_MIN: usize = 16;
+
+/// Serves until the client leaves, or the process is ended.
+pub fn run(place: &Place, arguments: &McpArguments) -> Result<(), Failure> {
+    if let Some(address) = arguments.http.filter(|address| !address.ip().is_loopback()) {
+        let message = format!(
+            "{address} is no loopback address, and the traffic is not encrypted; put a proxy with TLS in front of 127.0.0.1"
+        );
+        return Err(Failure::of(Kind::Usage, message));
+    }
+    let begin = query::opener(place, &QueryArguments::default())?;
+    // A wrong name or password is told to whoever starts the command, and not to the model.
+    begin()?.use_graph(&arguments.graph)?;
+    let limits = Limits {
+        may_write: arguments.write,
+        rows: arguments.rows as usize,
+        bytes: arguments.bytes as usize,
+        time: arguments.timeout,
+    };
+    let tools = Tools::new(
+        &arguments.graph,
+        Arc::new(Conversations {
+            begin,
+            graph: arguments.graph.clone(),
+        }),
+        limits,
+    );
+    let served = match arguments.http.zip(arguments.token_file.as_deref()) {
+        None => tools.serve_stdio(),
+        Some((address, file)) => {
+            let token = token(file)?;
+            let listener = TcpListener::bind(address)
+                .map_err(|error| Failure::new(format!("cannot listen on {address}: {error}")))?;
+            {
+                let mut out = terminal::results();
+                writeln!(out, "http://{}{}", listener.local_addr()?, Tools::PATH)?;
+                out.flush()?;
+            }
+            tools.serve_http(listener, &token)
+        }
+    };
+    served.map_err(|error| Failure::new(chain(&error)))
+}
+
+/// The token in a file, which is created if it is missing.
+fn token(path: &Path) -> Result<String, Failure> {
+    if !path.exists() {
+        let file = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(path);
+        file.and_then(|mut file| writeln!(file, "{}", hex::encode(rand::random::<[u8; 32]>())))
+            .map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
+    }
+    let token = read_text(path)?
+        .trim_start_matches('\u{feff}')
+        .trim()
+        .to_owned();
+    match token.len() >= TOKEN_BYTES_MIN && token.bytes().all(|byte| byte.is_ascii_graphic()) {
+        true => Ok(token),
+        false => Err(Failure::new(format!(
+            "{} must hold a token of at least {TOKEN_BYTES_MIN} ASCII characters, without blanks",
+            path.display()
+        ))),
+    }
+}
+
+/// Begins a conversation for each statement, so that the tools outlive a restart of the server.
+struct Conversations {
+    begin: Box<Opener<'static>>,
+    graph: String,
+}
+
+impl Backend for Conversations {
+    fn run(&self, statement: &Statement, limits: &Limits) -> Result<Table, String> {
+        self.converse(statement, limits)
+            .map_err(|failure| failure.reason().to_owned())
+    }
+}
+
+impl Conversations {
+    fn converse(&self, statement: &Statement, limits: &Limits) -> Result<Table, Failure> {
+        let mut session = (self.begin)()?;
+        session.use_graph(&self.graph)?;
+        session.travel(match &statement.as_of {
+            None => Moment::Now,
+            Some(retrograph_mcp::Moment::Version(version)) => Moment::Version(Version(*version)),
+            Some(retrograph_mcp::Moment::Instant(text)) => {
+                Moment::Instant(parse_instant(text).map_err(Failure::new)?)
+            }
+        })?;
+        session.set_timeout(Some(limits.time));
+        session.ask_for(Wanted::of(statement.wants_receipt, false));
+        if !statement.may_write {
+            session.forbid_changes();
+        }
+        for (name, value) in &statement.parameters {
+            let value = json::read(value)
+                .map_err(|what| Failure::new(format!("parameter {name}: {what}")))?;
+            session.parameters_mut().insert(name.clone(), value);
+        }
+        let mut lines = Lines {
+            text: Vec::new(),
+            count: 0,
+            limits,
+            is_full: false,
+        };
+        let origin = Origin {
+            script: &statement.text,
+            name: "query",
+        };
+        let ran = session.run(
+            &statement.text,
+            origin,
+            &mut Printer::new(Format::Json, &mut lines, None),
+        )?;
+        let rows = serde_json::Deserializer::from_slice(&lines.text)
+            .into_iter()
+            .collect::<Result<_, _>>();
+        Ok(Table {
+            rows: rows.map_err(|error| {
+                Failure::new(format!("the result cannot be given as JSON: {error}"))
+            })?,
+            is_truncated: lines.is_full,
+            version: ran.version,
+            receipt: ran.proof.and_then(|proof| {
+                Some(
+                    retrograph_verify::stated(&proof.receipt)
+                        .ok()?
+                        .id
+                        .to_string(),
+                )
+            }),
+            changes: ran.changes,
+            plan: ran.plan,
+        })
+    }
+}
+
+/// Takes the lines of a printer, which writes one at a time, and stops the query at the first that is over a limit.
+struct Lines<'l> {
+    text: Vec<u8>,
+    count: usize,
+    limits: &'l Limits,
+    is_full: bool,
+}
+
+impl Write for Lines<'_> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.is_full |=
+            self.count == self.limits.rows || self.text.len() + line.len() > self.limits.bytes;
+        if self.is_full {
+            return Err(io::ErrorKind::BrokenPipe.into());
+        }
+        self.count += 1;
+        self.text.write(line)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

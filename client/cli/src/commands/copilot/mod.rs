@@ -1,0 +1,4 @@
+//! The commands for copilots.
+
+pub mod ask;
+pub mod mcp;

@@ -1,0 +1,63 @@
+//! Answers to questions of declared shapes, with citations.
+//!
+//! ```cypher
+//! CALL copilot.define('director', ['who directed {Movie}'], 'MATCH (m:Movie)-[:DIRECTED_BY]->(p) WHERE m = $Movie RETURN p.name');
+//! CALL copilot.ask('Who directed the enemy below?') YIELD answerable, reason, query, rows, citations;
+//! ```
+//!
+//! No language model is involved. [`Copilot::attach`] gives a database the procedures `copilot.*`. A question goes through
+//! three steps, each of which can end in "cannot answer": its names are looked up in full-text indexes, its other words are
+//! compared with the declared wordings, and the declared query runs with the caller's rights and a receipt.
+
+mod ask;
+mod asker;
+mod catalog;
+mod check;
+mod citation;
+mod definition;
+mod evidence;
+mod known;
+mod matcher;
+mod names;
+mod procedures;
+mod statistics;
+mod wording;
+mod words;
+
+use std::sync::Arc;
+
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_errors::chain;
+use retrograph_server::Database;
+
+pub use statistics::{SECONDS_BOUNDS, Statistics};
+
+/// The questions of one database on one member.
+#[derive(Default)]
+pub struct Copilot {
+    catalog: catalog::Catalog,
+    statistics: parking_lot::Mutex<Statistics>,
+}
+
+impl Copilot {
+    /// Registers the procedures.
+    pub fn attach(database: &Arc<Database>) -> Arc<Self> {
+        let copilot = Arc::new(Self::default());
+        procedures::register(&copilot, database);
+        copilot
+    }
+
+    /// What has been asked and checked so far.
+    #[must_use]
+    pub fn statistics(&self) -> Statistics {
+        self.statistics.lock().clone()
+    }
+}
+
+fn refused(message: impl Into<String>) -> QueryError {
+    RuntimeError::argument(message).into()
+}
+
+fn failed(error: impl std::error::Error) -> QueryError {
+    refused(chain(&error))
+}

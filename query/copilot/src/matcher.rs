@@ -1,0 +1,303 @@
+//! Decides which definition a question means.
+//!
+//! A *reading* takes some mentions for names, and the other words for the question proper. A reading is refused if it has a
+//! word that no definition knows, because that word may change the meaning. Otherwise it is compared with each wording that
+//! has the same placeholders, in two ways:
+//!
+//! - by *topics*, which are the relationship types of the query. A stem indicates the topics that all definitions with this
+//!   stem share. So "wrote" comes to indicate `WRITTEN_BY`, while "film" indicates nothing;
+//! - by the cosine of TF-IDF vectors of stems and pairs of stems.
+//!
+//! A wording fits if it is very similar to the reading, or if their topics agree: each of its topics is indicated, and each stem
+//! that indicates any topics indicates one of them. The most similar wording wins.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use crate::definition::Definition;
+use crate::names::Mention;
+use crate::wording::{NAME, Namespace, Placeholder};
+use crate::words::{is_function_word, is_interrogative, stem, words};
+
+/// The similarity from which a wording fits whatever topics are indicated.
+const SIMILAR: f64 = 0.8;
+
+/// Two interpretations whose similarities differ by less are equally good.
+const MARGIN: f64 = 0.001;
+
+type Topics = BTreeSet<Arc<str>>;
+
+/// Features with their weights, of length 1.
+type Vector = BTreeMap<String, f64>;
+
+/// What is learned from one definition.
+struct Profile {
+    topics: Topics,
+    /// The words of its wordings.
+    vocabulary: BTreeSet<String>,
+    /// One for each wording.
+    vectors: Vec<Vector>,
+}
+
+/// The definitions of a graph, prepared for comparison.
+pub(crate) struct Matcher {
+    pub definitions: Vec<Definition>,
+    profiles: Vec<Profile>,
+    /// All known stems, with the topics that each indicates.
+    indicated: HashMap<String, Topics>,
+    /// How many wordings have a feature.
+    frequencies: HashMap<String, u32>,
+    wordings: u32,
+}
+
+/// A definition that a question may mean.
+pub(crate) struct Interpretation<'m> {
+    pub definition: &'m Definition,
+    pub names: Vec<(&'m Placeholder, &'m Mention<'m>)>,
+    has_topics: bool,
+    similarity: f64,
+}
+
+impl Interpretation<'_> {
+    fn rank(&self) -> f64 {
+        // A wording that is repeated word for word beats all others.
+        self.similarity + f64::from(u8::from(self.has_topics || self.similarity > 1.0 - MARGIN))
+    }
+
+    fn means_the_same(&self, other: &Self) -> bool {
+        let has = |(placeholder, mention): &(&Placeholder, &Mention<'_>)| {
+            other
+                .names
+                .iter()
+                .any(|(theirs, named)| theirs == placeholder && named.nodes == mention.nodes)
+        };
+        self.definition.query.text == other.definition.query.text && self.names.iter().all(has)
+    }
+}
+
+fn features(stems: &[String]) -> BTreeSet<String> {
+    stems
+        .iter()
+        .cloned()
+        .chain(stems.windows(2).map(|pair| pair.join(" ")))
+        .collect()
+}
+
+fn stems(words: &[String]) -> Vec<String> {
+    words
+        .iter()
+        .map(|word| {
+            if word == NAME {
+                word.clone()
+            } else {
+                stem(word)
+            }
+        })
+        .collect()
+}
+
+fn is_content(word: &str) -> bool {
+    word != NAME && !is_function_word(word) && !is_interrogative(word)
+}
+
+impl Matcher {
+    pub fn new(definitions: Vec<Definition>) -> Self {
+        let (mut frequencies, mut wordings) = (HashMap::new(), 0);
+        for wording in definitions
+            .iter()
+            .flat_map(|definition| &definition.wordings)
+        {
+            wordings += 1;
+            for feature in features(&stems(&wording.words)) {
+                *frequencies.entry(feature).or_default() += 1;
+            }
+        }
+        let mut matcher = Self {
+            definitions: Vec::new(),
+            profiles: Vec::new(),
+            indicated: HashMap::new(),
+            frequencies,
+            wordings,
+        };
+        for definition in definitions {
+            matcher.learn(definition);
+        }
+        matcher
+    }
+
+    fn learn(&mut self, definition: Definition) {
+        let types = &definition.query.types;
+        let topics = if types.is_empty() {
+            Topics::from([Arc::clone(&definition.name)])
+        } else {
+            types.clone()
+        };
+        let vocabulary = BTreeSet::from_iter(
+            definition
+                .wordings
+                .iter()
+                .flat_map(|wording| wording.words.clone()),
+        );
+        let of_wordings = vocabulary.iter().map(|word| (word.clone(), topics.clone()));
+        let of_types = types.iter().flat_map(|name| {
+            words(name)
+                .into_iter()
+                .map(|word| (word, Topics::from([Arc::clone(name)])))
+        });
+        let of_labels = definition
+            .namespaces()
+            .into_iter()
+            .flat_map(|it| words(&it.label))
+            .map(|word| (word, Topics::new()));
+        for (word, topics) in of_wordings
+            .chain(of_types)
+            .chain(of_labels)
+            .filter(|(word, _)| is_content(word))
+        {
+            let shared = self
+                .indicated
+                .entry(stem(&word))
+                .or_insert_with(|| topics.clone());
+            shared.retain(|topic| topics.contains(topic));
+        }
+        let vectors = definition
+            .wordings
+            .iter()
+            .map(|wording| self.vector(&stems(&wording.words)))
+            .collect();
+        self.profiles.push(Profile {
+            topics,
+            vocabulary,
+            vectors,
+        });
+        self.definitions.push(definition);
+    }
+
+    fn vector(&self, stems: &[String]) -> Vector {
+        let weight = |feature: &String| {
+            let frequency = self.frequencies.get(feature).copied().unwrap_or(0);
+            1.0 + (f64::from(self.wordings + 1) / f64::from(frequency + 1)).ln()
+        };
+        let features = features(stems);
+        let length = features
+            .iter()
+            .map(|feature| weight(feature).powi(2))
+            .sum::<f64>()
+            .sqrt();
+        features
+            .into_iter()
+            .map(|feature| (feature.clone(), weight(&feature) / length))
+            .collect()
+    }
+
+    /// Where the names of all definitions are looked up.
+    pub fn namespaces(&self) -> BTreeSet<&Namespace> {
+        self.definitions
+            .iter()
+            .flat_map(Definition::namespaces)
+            .collect()
+    }
+
+    /// Whether a word can be part of a question without being a name.
+    pub fn knows(&self, word: &str) -> bool {
+        !is_content(word) || self.indicated.contains_key(&stem(word))
+    }
+
+    /// What a question means: nothing, one thing, or several things that fit equally well.
+    pub fn interpret<'m>(
+        &'m self,
+        question: &[String],
+        mentions: &'m [Mention<'m>],
+    ) -> Vec<Interpretation<'m>> {
+        let wordings = self
+            .definitions
+            .iter()
+            .flat_map(|definition| &definition.wordings);
+        let names_max = wordings
+            .map(|wording| wording.placeholders.len())
+            .max()
+            .unwrap_or(0);
+        let (mut readings, mut all) = (vec![Vec::<&Mention<'_>>::new()], Vec::new());
+        while let Some(names) = readings.pop() {
+            all.extend(self.fitting(question, &names));
+            let end = names.last().map_or(0, |last| last.words.end);
+            let later = mentions
+                .iter()
+                .filter(|next| names.len() < names_max && next.words.start >= end);
+            readings.extend(later.map(|next| [&names[..], &[next]].concat()));
+        }
+        let best = all.iter().map(Interpretation::rank).fold(0.0, f64::max);
+        let mut meanings: Vec<Interpretation<'m>> = Vec::new();
+        for one in all.into_iter().filter(|one| one.rank() > best - MARGIN) {
+            if !meanings.iter().any(|other| other.means_the_same(&one)) {
+                meanings.push(one);
+            }
+        }
+        meanings
+    }
+
+    /// The wordings that fit one reading.
+    fn fitting<'m>(
+        &'m self,
+        question: &[String],
+        names: &[&'m Mention<'m>],
+    ) -> Vec<Interpretation<'m>> {
+        let mut words = question.to_vec();
+        for name in names.iter().rev() {
+            words.splice(name.words.clone(), [NAME.to_owned()]);
+        }
+        if !words.iter().all(|word| self.knows(word)) {
+            return Vec::new();
+        }
+        let stems = stems(&words);
+        let content = words
+            .iter()
+            .zip(&stems)
+            .filter(|(word, _)| is_content(word));
+        let indicated = content.filter_map(|(_, stem)| self.indicated.get(stem));
+        let indicated = Vec::from_iter(indicated.filter(|topics| !topics.is_empty()));
+        let (vector, mut fitting) = (self.vector(&stems), Vec::new());
+        for (definition, profile) in self.definitions.iter().zip(&self.profiles) {
+            let asks_alike = words
+                .iter()
+                .filter(|word| is_interrogative(word))
+                .all(|word| profile.vocabulary.contains(word));
+            let has_topics = asks_alike
+                && indicated
+                    .iter()
+                    .all(|topics| !topics.is_disjoint(&profile.topics))
+                && profile
+                    .topics
+                    .iter()
+                    .all(|topic| indicated.iter().any(|topics| topics.contains(topic)));
+            for (wording, other) in definition.wordings.iter().zip(&profile.vectors) {
+                if !wording
+                    .placeholders
+                    .iter()
+                    .map(|it| &it.namespace)
+                    .eq(names.iter().map(|it| it.namespace))
+                {
+                    continue;
+                }
+                let similarity = vector
+                    .iter()
+                    .filter_map(|(feature, weight)| Some(weight * other.get(feature)?))
+                    .sum();
+                if has_topics || similarity >= SIMILAR {
+                    let names = wording
+                        .placeholders
+                        .iter()
+                        .zip(names.iter().copied())
+                        .collect();
+                    fitting.push(Interpretation {
+                        definition,
+                        names,
+                        has_topics,
+                        similarity,
+                    });
+                }
+            }
+        }
+        fitting
+    }
+}
