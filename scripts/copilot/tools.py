@@ -226,6 +226,26 @@ async def check_limits(session: Session) -> None:
     assert await session.rows("read-cypher", query="RETURN 1 AS n") == [{"n": 1}]
 
 
+async def check_truncated_write(session: Session) -> None:
+    """A write whose rows are cut still reports its commit. The limit is 3 rows."""
+    cut = await session.call("write-cypher", query="UNWIND range(1, 500) AS n CREATE (:Bulk) RETURN n")
+    assert len(cut["rows"]) == 3 and cut["truncated"] and cut.get("changes"), cut
+    count = await session.call("read-cypher", query="MATCH (n:Bulk) RETURN count(n) AS n")
+    assert count["rows"] == [{"n": 500}] and count["version"] == cut.get("version"), (count, cut)
+    await session.call("write-cypher", query="MATCH (n:Bulk) DELETE n")
+
+
+async def check_no_backups(door: Door) -> None:
+    """An administrator may make a backup in a transaction that only reads, but it writes files."""
+    call = "CALL backup.create($url)"
+    parameters = {"url": door.program.url("backups"), "call": call}
+    async with door.open() as session:
+        for query in (call, "CALL `backup`.`create`($url)", "CALL apoc.cypher.run($call, {url: $url})"):
+            await session.refuses(".", "read-cypher", query=query, params=parameters)
+        assert await session.rows("read-cypher", query="RETURN 'call backup.create' AS text")
+    assert not any((door.program.folder / "backups").iterdir())
+
+
 async def check_door(door: Door, case: Case, *, is_restricted: bool) -> None:
     async with door.open() as session:
         await check_listing(session, READING_TOOLS)
@@ -240,8 +260,9 @@ async def check_door(door: Door, case: Case, *, is_restricted: bool) -> None:
         await check_listing(session, READING_TOOLS | {"write-cypher"})
         await check_no_writes(session)
         await check_writes(session)
-    async with door.open("--rows", "3", "--bytes", "4096", "--timeout", "2s") as session:
+    async with door.open("--write", "--rows", "3", "--bytes", "4096", "--timeout", "2s") as session:
         await check_limits(session)
+        await check_truncated_write(session)
     print(f"mcp: every tool works over {door.transport} {'under a policy' if is_restricted else 'on a data directory'}")
 
 
@@ -273,3 +294,4 @@ def check(program: Program) -> None:
         remote = ["films", "--server", f"http://{address(program, 'grpc')}", "--credential", "ana.credential"]
         for transport in TRANSPORTS:
             asyncio.run(check_door(Door(program, transport, remote), case, is_restricted=True))
+        asyncio.run(check_no_backups(Door(program, "stdio", local)))
