@@ -1,16 +1,16 @@
 //! `copilot.check`: whether a citation held, and whether it still holds.
 //!
 //! A citation *held* if the caller sees its elements at its version, its receipt replays, and the path is in the replayed rows.
-//! It *holds* if the elements still exist, and the query still gives the rows that the path supported.
+//! It *holds* if the elements still exist, and the query still gives the caller the rows that the path supported.
 
 use std::collections::HashSet;
 
-use retrograph_engine::{AsOf, QueryError, RunOptions};
+use retrograph_engine::QueryError;
 use retrograph_errors::chain;
 use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{ElementId, SystemTime};
 use retrograph_graph::value::Value;
-use retrograph_receipt::{Opening, Statement};
+use retrograph_receipt::Statement;
 use retrograph_server::{KeptOpening, ReplayError, read_parameters};
 
 use crate::asker::Asker;
@@ -23,7 +23,7 @@ pub(crate) enum Status {
     Holds,
     /// It held, and holds no more.
     Changed,
-    /// Its elements and its receipt exist, but the query cannot be run again.
+    /// Its elements and its receipt exist, but the query cannot be run again for the caller.
     Unverified,
     Broken,
 }
@@ -53,6 +53,14 @@ fn broken(reason: impl Into<String>) -> Result<Finding, QueryError> {
         status: Status::Broken,
         reason: Some(reason.into()),
         missing: Path::new(),
+    })
+}
+
+fn unverified(reason: String, missing: Path) -> Result<Finding, QueryError> {
+    Ok(Finding {
+        status: Status::Unverified,
+        reason: Some(reason),
+        missing,
     })
 }
 
@@ -101,6 +109,13 @@ pub(crate) fn check(asker: &Asker<'_, '_>, given: &Value) -> Result<Finding, Que
     }
     let missing = missing(read, &citation.path)?;
     let kept = KeptOpening::read(graph, &statement, &leaf.private)?;
+    // The answer that somebody else was given may rest on data that is hidden from the caller.
+    if read.is_restricted() && kept.principal() != Some(&asker.context.caller.actor) {
+        return unverified(
+            "under a policy, only the answers to your own questions can be checked".to_owned(),
+            missing,
+        );
+    }
     let replayed = kept.for_replay().and_then(|opening| {
         Ok((
             opening,
@@ -122,13 +137,7 @@ pub(crate) fn check(asker: &Asker<'_, '_>, given: &Value) -> Result<Finding, Que
         Err(ReplayError::Query(_) | ReplayError::Once) => {
             return broken("the query of the receipt does not give its answer again");
         }
-        Err(error) => {
-            return Ok(Finding {
-                status: Status::Unverified,
-                reason: Some(chain(&error)),
-                missing,
-            });
-        }
+        Err(error) => return unverified(chain(&error), missing),
     };
     let has_evidence = answer
         .columns
@@ -142,49 +151,34 @@ pub(crate) fn check(asker: &Asker<'_, '_>, given: &Value) -> Result<Finding, Que
     {
         return broken("the path is not in the answer that the receipt covers");
     }
-    let reason = match missing.is_empty() {
-        false => Some("an element of the path exists no more"),
-        true => {
-            let then = RunOptions {
-                as_of: Some(AsOf::Version(version)),
-                valid_at,
-                ..asker.reading()
-            };
-            (!still_supports(asker, opening, &citation.path, &then)?)
-                .then_some("the query no longer gives the rows that the path supported")
-        }
+    let changed = |reason: &str, missing| {
+        Ok(Finding {
+            status: Status::Changed,
+            reason: Some(reason.to_owned()),
+            missing,
+        })
     };
-    let status = reason.map_or(Status::Holds, |_| Status::Changed);
-    Ok(Finding {
-        status,
-        reason: reason.map(str::to_owned),
-        missing,
-    })
-}
-
-/// Whether the rows that a path supported are in today's answer. Both answers are read with the caller's rights, so that a
-/// change of hidden data does not show.
-fn still_supports(
-    asker: &Asker<'_, '_>,
-    opening: &Opening,
-    path: &Path,
-    then: &RunOptions,
-) -> Result<bool, QueryError> {
+    if !missing.is_empty() {
+        return changed("an element of the path no longer exists", missing);
+    }
+    let mut supported = answer
+        .rows
+        .iter()
+        .map(|row| Supported::of(row))
+        .filter(|row| row.paths.contains(&citation.path));
     let parameters = read_parameters(&opening.parameters)
         .ok_or_else(|| refused("the parameters of the receipt cannot be read"))?;
-    let rows = |options: &RunOptions| -> Result<Vec<Supported>, QueryError> {
-        Ok(asker
-            .run(&opening.text, &parameters, options)?
-            .0
-            .rows
-            .iter()
-            .map(|row| Supported::of(row))
-            .collect())
-    };
-    let (before, now) = (rows(then)?, rows(&asker.reading())?);
-    let now = HashSet::<_>::from_iter(now.iter().map(|row| &row.values));
-    Ok(before
-        .iter()
-        .filter(|row| row.paths.contains(path))
-        .all(|row| now.contains(&row.values)))
+    let (today, _) = asker.run(&opening.text, &parameters, &asker.reading())?;
+    let today = HashSet::<_>::from_iter(today.rows.iter().map(|row| Supported::of(row).values));
+    match supported.all(|row| today.contains(&row.values)) {
+        true => Ok(Finding {
+            status: Status::Holds,
+            reason: None,
+            missing,
+        }),
+        false => changed(
+            "the query no longer gives you the rows that the path supported",
+            missing,
+        ),
+    }
 }

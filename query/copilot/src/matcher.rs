@@ -9,9 +9,11 @@
 //! - by the cosine of TF-IDF vectors of stems and pairs of stems.
 //!
 //! A wording fits if it is very similar to the reading, or if their topics agree: each of its topics is indicated, and each stem
-//! that indicates any topics indicates one of them. The most similar wording wins.
+//! that indicates any topics indicates one of them. In the second case, the names must also have roles that a wording of
+//! the definition gives them. The most similar wording wins.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::definition::Definition;
@@ -30,11 +32,22 @@ type Topics = BTreeSet<Arc<str>>;
 /// Features with their weights, of length 1.
 type Vector = BTreeMap<String, f64>;
 
+/// What a name is in its sentence, as far as word order tells: "who owns X" does not ask "what does X own".
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    Subject,
+    Object,
+    /// It follows "to".
+    Recipient,
+}
+
 /// What is learned from one definition.
 struct Profile {
     topics: Topics,
     /// The words of its wordings.
     vocabulary: BTreeSet<String>,
+    /// The roles that its wordings give to their names.
+    roles: BTreeSet<Vec<Role>>,
     /// One for each wording.
     vectors: Vec<Vector>,
 }
@@ -122,6 +135,12 @@ impl Matcher {
         for definition in definitions {
             matcher.learn(definition);
         }
+        for place in 0..matcher.definitions.len() {
+            let wordings = matcher.definitions[place].wordings.iter();
+            matcher.profiles[place].roles = wordings
+                .map(|wording| matcher.roles(&wording.words))
+                .collect();
+        }
         matcher
     }
 
@@ -168,6 +187,7 @@ impl Matcher {
         self.profiles.push(Profile {
             topics,
             vocabulary,
+            roles: BTreeSet::new(),
             vectors,
         });
         self.definitions.push(definition);
@@ -187,6 +207,35 @@ impl Matcher {
         features
             .into_iter()
             .map(|feature| (feature.clone(), weight(&feature) / length))
+            .collect()
+    }
+
+    /// The role of each name. A name is the subject if the nearest word that indicates a topic follows it, unless "by" makes
+    /// the sentence passive.
+    fn roles(&self, words: &[String]) -> Vec<Role> {
+        let is_topical = |word: &String| {
+            is_content(word)
+                && self
+                    .indicated
+                    .get(&stem(word))
+                    .is_some_and(|topics| !topics.is_empty())
+        };
+        let role = |name: usize| {
+            let verb = (0..words.len())
+                .filter(|place| is_topical(&words[*place]))
+                .min_by_key(|place| place.abs_diff(name));
+            let is_passive = verb
+                .and_then(|verb| words.get(verb + 1))
+                .is_some_and(|next| next == "by");
+            match verb {
+                _ if words[..name].last().is_some_and(|before| before == "to") => Role::Recipient,
+                Some(verb) if (verb > name) != is_passive => Role::Subject,
+                _ => Role::Object,
+            }
+        };
+        (0..words.len())
+            .filter(|place| words[*place] == NAME)
+            .map(role)
             .collect()
     }
 
@@ -226,6 +275,18 @@ impl Matcher {
                 .filter(|next| names.len() < names_max && next.words.start >= end);
             readings.extend(later.map(|next| [&names[..], &[next]].concat()));
         }
+        // "The Fury" is meant, and not "Fury".
+        let names = Vec::from_iter(
+            all.iter()
+                .flat_map(|one| &one.names)
+                .map(|(_, mention)| mention.words.clone()),
+        );
+        let is_part = |part: &Range<usize>| {
+            names
+                .iter()
+                .any(|whole| whole != part && whole.start <= part.start && part.end <= whole.end)
+        };
+        all.retain(|one| !one.names.iter().any(|(_, mention)| is_part(&mention.words)));
         let best = all.iter().map(Interpretation::rank).fold(0.0, f64::max);
         let mut meanings: Vec<Interpretation<'m>> = Vec::new();
         for one in all.into_iter().filter(|one| one.rank() > best - MARGIN) {
@@ -256,13 +317,14 @@ impl Matcher {
             .filter(|(word, _)| is_content(word));
         let indicated = content.filter_map(|(_, stem)| self.indicated.get(stem));
         let indicated = Vec::from_iter(indicated.filter(|topics| !topics.is_empty()));
-        let (vector, mut fitting) = (self.vector(&stems), Vec::new());
+        let (vector, roles, mut fitting) = (self.vector(&stems), self.roles(&words), Vec::new());
         for (definition, profile) in self.definitions.iter().zip(&self.profiles) {
             let asks_alike = words
                 .iter()
                 .filter(|word| is_interrogative(word))
                 .all(|word| profile.vocabulary.contains(word));
             let has_topics = asks_alike
+                && profile.roles.contains(&roles)
                 && indicated
                     .iter()
                     .all(|topics| !topics.is_disjoint(&profile.topics))

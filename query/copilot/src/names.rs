@@ -53,12 +53,17 @@ pub(crate) fn mentions<'n>(
     let mut mentions: Vec<Mention<'n>> = Vec::new();
     for &namespace in namespaces {
         let name = namespace.index();
-        let index = read.text_index(&name).ok_or_else(|| {
-            refused(format!(
-                "the index `{name}` was dropped; define a question about {} again",
-                namespace.label
-            ))
-        })?;
+        let index = match read.text_index(&name) {
+            Some(index) => index,
+            // A policy that hides the label or the property also hides the index.
+            None if read.is_restricted() => continue,
+            None => {
+                return Err(refused(format!(
+                    "the index `{name}` was dropped; define a question about {} again",
+                    namespace.label
+                )));
+            }
+        };
         let Some(key) = read.catalog().key(&namespace.property) else {
             continue;
         };

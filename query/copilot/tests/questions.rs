@@ -200,11 +200,53 @@ fn a_policy_hides_names_facts_and_citations() {
     );
     assert_eq!(
         [site.check(ana, &hidden), site.check(ana, &shown)],
-        ["broken,false,false", "holds,true,true"]
+        ["broken,false,false", "unverified,null,null"]
     );
     let own = site.reply(ana, "who directed the hunters", "citations[0].id");
     assert_eq!(
         [site.check(ana, &own), site.check(None, &own)],
         ["holds,true,true"; 2]
     );
+}
+
+#[test]
+fn a_hidden_label_leaves_the_other_questions_alone() {
+    let site = Site::new();
+    site.define(
+        "whose is {Account.id}",
+        "MATCH (a)--(p) WHERE a = $Account RETURN p.name",
+    )
+    .unwrap();
+    site.owner("DENY TRAVERSE ON GRAPH films NODES Account TO fan");
+    assert_eq!(
+        site.reply(Some("ana"), "who directed the hunters", "rows"),
+        "[[Dick Powell]]"
+    );
+}
+
+#[test]
+fn the_longest_name_is_meant() {
+    let site = Site::new();
+    site.owner("CREATE (:Movie {name: 'Hunters'})");
+    site.define(
+        "who shot the {Movie}",
+        "MATCH (m)-[:DIRECTED_BY]->(p) WHERE m = $Movie RETURN p.name",
+    )
+    .unwrap();
+    assert_eq!(site.ask("who shot the hunters"), "[[Dick Powell]]");
+}
+
+#[test]
+fn a_question_in_the_other_direction_is_not_answered() {
+    let site = Site::new();
+    site.owner("MATCH (a {name: 'John Woo'}), (b {name: 'Dick Powell'}) CREATE (a)-[:PAID]->(b)");
+    site.define(
+        "who paid {Person}",
+        "MATCH (a)-[:PAID]->(b) WHERE b = $Person RETURN a.name",
+    )
+    .unwrap();
+    assert_eq!(site.ask("dick powell was paid by who"), "[[John Woo]]");
+    for question in ["who has dick powell paid", "who was paid by dick powell"] {
+        assert_eq!(site.ask(question), "kind", "{question}");
+    }
 }
