@@ -1,6 +1,6 @@
 //! What each tool does. The arguments of a model are parameters of statements, except for the query of a Cypher tool.
 
-use retrograph_cypher::ast::StatementMode;
+use retrograph_cypher::ast::{self, StatementMode};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -104,6 +104,15 @@ fn statement(text: &str, parameters: Value, as_of: Option<Moment>) -> Statement 
     }
 }
 
+/// The database allows a backup in read mode, although it writes files. A query that a procedure runs cannot make one.
+fn makes_backup(statement: &ast::Statement) -> bool {
+    // The printed form has no comments and no blanks within names, and the redacted one has no strings.
+    let text = retrograph_cypher::redact(&statement.to_string());
+    text.replace('`', "")
+        .to_lowercase()
+        .contains("call backup.create")
+}
+
 impl Tools {
     pub(crate) fn call(&self, call: Call) -> Result<Value, String> {
         let table = |statement| Ok(self.shown(self.backend.run(&statement, &self.limits)?));
@@ -117,13 +126,7 @@ impl Tools {
                 receipt,
             } => {
                 let parsed = retrograph_cypher::parse(&query).ok();
-                // The database takes a backup for a read, but it writes files.
-                if parsed.as_ref().is_some_and(|parsed| {
-                    parsed
-                        .to_string()
-                        .to_lowercase()
-                        .contains("call backup.create")
-                }) {
+                if parsed.as_ref().is_some_and(makes_backup) {
                     return Err("this tool only reads, and makes no backups".to_owned());
                 }
                 let is_run =
@@ -170,7 +173,7 @@ impl Tools {
     fn truncated(&self) -> String {
         let Limits { rows, bytes, .. } = self.limits;
         format!(
-            "This is not the whole result: a tool returns at most {rows} rows and {bytes} bytes. Filter, aggregate, or page with SKIP and LIMIT."
+            "This is not the whole result: a tool returns at most {rows} rows and {bytes} bytes. A query that reads can filter, aggregate, or page with SKIP and LIMIT. One that writes has been committed whole."
         )
     }
 

@@ -26,7 +26,12 @@ fn tool(
             .iter()
             .map(|(name, schema)| ((*name).to_owned(), (*schema).clone())),
     );
-    let required = Vec::from_iter(properties.keys().take(needs_first.into()).cloned());
+    let required = Vec::from_iter(
+        arguments
+            .iter()
+            .take(needs_first.into())
+            .map(|(name, _)| *name),
+    );
     let schema = [
         ("type", "object".into()),
         ("properties", properties.into()),

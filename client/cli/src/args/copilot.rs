@@ -32,7 +32,7 @@ pub struct AskArguments {
 pub struct McpArguments {
     /// The graph
     pub graph: String,
-    /// Also offer a tool that changes the graph
+    /// Also offer a tool that runs any statement that the user may run
     #[arg(long)]
     pub write: bool,
     /// The most rows of a result

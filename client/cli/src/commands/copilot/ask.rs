@@ -56,11 +56,13 @@ pub fn run(place: &Place, arguments: &AskArguments) -> Result<(), Failure> {
     }
     printer.finish()?;
     drop(out);
-    if let (Value::String(text), false) = (field(&reply, "query"), arguments.output == Format::Json)
+    if let (Value::String(query), false) =
+        (field(&reply, "query"), arguments.output == Format::Json)
     {
         terminal::complain(&format!(
-            "query: {}\nparameters: {}",
-            text.replace('\n', " "),
+            "question: {}\nquery: {}\nparameters: {}",
+            text(&field(&reply, "definition")),
+            query.replace('\n', " "),
             field(&reply, "parameters")
         ));
     }

@@ -2,7 +2,7 @@
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
@@ -26,12 +26,7 @@ const TOKEN_BYTES_MIN: usize = 16;
 
 /// Serves until the client leaves, or the process is ended.
 pub fn run(place: &Place, arguments: &McpArguments) -> Result<(), Failure> {
-    if let Some(address) = arguments.http.filter(|address| !address.ip().is_loopback()) {
-        let message = format!(
-            "{address} is no loopback address, and the traffic is not encrypted; put a proxy with TLS in front of 127.0.0.1"
-        );
-        return Err(Failure::of(Kind::Usage, message));
-    }
+    arguments.http.map(check_loopback).transpose()?;
     let begin = query::opener(place, &QueryArguments::default())?;
     // A wrong name or password is told to whoever starts the command, and not to the model.
     begin()?.use_graph(&arguments.graph)?;
@@ -64,6 +59,17 @@ pub fn run(place: &Place, arguments: &McpArguments) -> Result<(), Failure> {
         }
     };
     served.map_err(|error| Failure::new(chain(&error)))
+}
+
+fn check_loopback(address: SocketAddr) -> Result<(), Failure> {
+    let message = format!(
+        "{address} is no loopback address, and the traffic is not encrypted; put a proxy with TLS in front of 127.0.0.1"
+    );
+    address
+        .ip()
+        .is_loopback()
+        .then_some(())
+        .ok_or_else(|| Failure::of(Kind::Usage, message))
 }
 
 /// The token in a file, which is created if it is missing.
@@ -129,6 +135,7 @@ impl Conversations {
             count: 0,
             limits,
             is_full: false,
+            must_end: statement.may_write,
         };
         let origin = Origin {
             script: &statement.text,
@@ -168,6 +175,8 @@ struct Lines<'l> {
     count: usize,
     limits: &'l Limits,
     is_full: bool,
+    /// Whether the query goes on nevertheless, because its summary tells what it has committed.
+    must_end: bool,
 }
 
 impl Write for Lines<'_> {
@@ -175,7 +184,10 @@ impl Write for Lines<'_> {
         self.is_full |=
             self.count == self.limits.rows || self.text.len() + line.len() > self.limits.bytes;
         if self.is_full {
-            return Err(io::ErrorKind::BrokenPipe.into());
+            return self
+                .must_end
+                .then_some(line.len())
+                .ok_or_else(|| io::ErrorKind::BrokenPipe.into());
         }
         self.count += 1;
         self.text.write(line)
@@ -183,5 +195,27 @@ impl Write for Lines<'_> {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_loopback_addresses_are_served() {
+        for (address, is_served) in [
+            ("127.0.0.1:1", true),
+            ("[::1]:1", true),
+            ("0.0.0.0:1", false),
+            ("[::]:1", false),
+            ("192.0.2.1:1", false),
+        ] {
+            assert_eq!(
+                check_loopback(address.parse().expect("an address")).is_ok(),
+                is_served,
+                "{address}"
+            );
+        }
     }
 }
