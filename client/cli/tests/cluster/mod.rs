@@ -3,6 +3,7 @@
 mod backups;
 mod cold;
 mod copies;
+mod copilot;
 mod custody;
 mod history;
 mod imports;
