@@ -255,7 +255,7 @@ fn answer(
     let parameters =
         Parameters::from_iter(names.map(|(name, node)| (name, Value::string(element_id(node)))));
     let (text, mut found) = (&meaning.definition.query.text, Bounded::default());
-    // Only the leader writes the ledger. Another member passes the statement on to it.
+    // Only the leader writes the ledger. Another member sends it what the receipt is to state.
     let wanted = if asker.graph.is_leading() {
         Wanted::Receipt
     } else {
@@ -273,6 +273,7 @@ fn answer(
         .and_then(|receipt| receipt.id.parse::<ReceiptId>().ok())
         .zip(summary.version);
     let (receipt, version) = stated.ok_or_else(|| refused("the answer has no receipt"))?;
+    asker.await_receipt(receipt)?;
     let (rows, width) = (found.0.rows, found.0.columns.len().saturating_sub(1));
     let reply = Reply {
         definition: Value::String(Arc::clone(&meaning.definition.name)),

@@ -1,20 +1,28 @@
 //! The caller of a procedure, for whom further queries run.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::{
-    AsOf, Collected, Control, Parameters, QueryError, RowSink, RunOptions, Summary, ViewRequest,
-    Views,
+    AsOf, Collected, Control, Parameters, QueryError, RowSink, RunOptions, RuntimeError, Summary,
+    ViewRequest, Views,
 };
+use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
+use retrograph_receipt::ReceiptId;
 use retrograph_server::Database;
 
 use crate::{failed, refused};
 
 /// The most rows of an answer.
 pub(crate) const ROWS_MAX: usize = 10_000;
+
+/// How long a promised receipt is waited for, which is enough for an election, and how often it is looked for.
+const PATIENCE: Duration = Duration::from_secs(10);
+const PERIOD: Duration = Duration::from_millis(2);
 
 pub(crate) struct Asker<'a, 'c> {
     pub database: &'a Database,
@@ -94,6 +102,23 @@ impl<'a, 'c> Asker<'a, 'c> {
             is_read_only: true,
             ..self.options()
         }
+    }
+
+    /// Waits until the ledger on this member has a receipt. A citation of a mere promise would break if the member failed.
+    pub fn await_receipt(&self, id: ReceiptId) -> Result<(), QueryError> {
+        let began = Instant::now();
+        while self.graph.statement(&id.0)?.is_none() {
+            if began.elapsed() > PATIENCE {
+                let message =
+                    "the answer cannot be cited, because no leader has recorded its receipt";
+                return Err(RuntimeError::argument(message)
+                    .with_code(ErrorCode::Unavailable)
+                    .into());
+            }
+            (self.context.wait)(&mut || thread::sleep(PERIOD))?;
+            (self.context.check)(0)?;
+        }
+        Ok(())
     }
 
     /// Runs a statement without a receipt.

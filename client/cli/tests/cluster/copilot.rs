@@ -35,6 +35,8 @@ fn every_member_answers_and_its_citations_hold_after_a_failover() {
             reply["citations"][0]["id"]
         )
     };
+    let at_once = "CALL copilot.ask('who directed the hunters') YIELD citations CALL copilot.check(citations[0]) YIELD status RETURN status";
+    assert!(cluster.query(other, at_once).success().contains("holds"));
     let checks = [0, 1, 2].map(|member| ask(&cluster, member));
     for check in &checks {
         assert!(
