@@ -30,7 +30,7 @@ EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
 CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j spark differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -179,6 +179,10 @@ custody: test-programs #> Open escrow with other libraries, and search all files
 copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), and the MCP tools with the official SDK
 	PYTHONPATH=scripts REQUIREMENTS=scripts/copilot/requirements.txt scripts/python.sh --or-skip copilot \
 		-m copilot $(TARGET)/debug/retrograph --every $(EVERY)
+
+.PHONY: python-package
+python-package: test-programs #> Build the Python wheel, and run its tests and the notebook in an empty environment
+	scripts/python_package.sh $(TARGET)/debug/retrograph
 
 .PHONY: psi
 psi: test-programs #> Run a client of private set intersection that uses another RFC 9497 library against a server
