@@ -18,6 +18,7 @@ interface HeaderProps {
 
 const PAGES: [Page, string][] = [
   ['explore', 'Explore'],
+  ['views', 'Views'],
   ['overview', 'Overview'],
 ];
 

@@ -8,6 +8,7 @@ import { EmptyState } from '../ui/EmptyState';
 import { LoadError } from '../ui/LoadError';
 import { Notice } from '../ui/Notice';
 import { useLoad } from '../ui/useLoad';
+import { ViewsPage } from '../views/ViewsPage';
 import { openGraph, readAddress } from './address';
 import { writeDraft } from './draft';
 import { Explore } from './Explore';
@@ -83,11 +84,16 @@ export function Workspace({ session, onLogOut }: WorkspaceProps): JSX.Element {
           onWrite={() => setWriteCount(writeCount + 1)}
         />
       )}
-      {graph === undefined && graphs.value && page === 'explore' && (
+      {graph === undefined && graphs.value && page !== 'overview' && (
         <main class="workspace-page">
           <EmptyState icon="database" title="There is no graph that you can read">
             An administrator can create one, or give you a role.
           </EmptyState>
+        </main>
+      )}
+      {graph !== undefined && page === 'views' && (
+        <main class="workspace-page">
+          <ViewsPage key={graph} graph={graph} />
         </main>
       )}
       {page === 'overview' && graphs.value && (

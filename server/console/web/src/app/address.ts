@@ -4,7 +4,9 @@ import { EXPANSION_SIZE, type Step } from '../graph/scene';
 import { parseInstant, toOptionalIso } from '../time/instant';
 import type { Times } from '../time/Timeline';
 
-export type Page = 'explore' | 'overview';
+const PAGES = ['explore', 'views', 'overview'] as const;
+
+export type Page = (typeof PAGES)[number];
 
 /** A query as it is typed. */
 export interface Question {
@@ -50,7 +52,7 @@ export function readAddress(): Address {
   );
   return {
     graph: new URLSearchParams(location.search).get('graph') || undefined,
-    page: fragment.get('view') === 'overview' ? 'overview' : 'explore',
+    page: PAGES.find((page) => page === fragment.get('view')) ?? 'explore',
     question: {
       statement: fragment.get('query') ?? '',
       parametersText: fragment.get('parameters') ?? '',
@@ -65,7 +67,7 @@ export function readAddress(): Address {
 export function writeAddress({ graph, page, question, times, steps, selectedId }: Address): void {
   const { statement, parametersText } = isSecret(question) ? NO_QUESTION : question;
   const parts = Object.entries({
-    view: page === 'overview' ? page : undefined,
+    view: page === 'explore' ? undefined : page,
     query: statement,
     parameters: parametersText,
     from: toOptionalIso(times.from),

@@ -12,7 +12,8 @@ export const PHRASES = list(`
   SHOW INDEXES, SHOW CONSTRAINTS, SHOW DATABASES, SHOW FUNCTIONS, SHOW PROCEDURES, SHOW RECEIPTS,
   SHOW POLICIES, SHOW PRIVILEGES, SHOW ROLES, SHOW SERVERS, SHOW SETTINGS, SHOW TRANSACTIONS,
   SHOW USERS, SHOW CURRENT USER, TERMINATE TRANSACTIONS, GRANT, DENY, REVOKE, PRIVATE EPSILON,
-  PRIVATE K, DELTA, RELEASE, SHOW BUDGETS, SHOW HOLDS, PERSONAL
+  PRIVATE K, DELTA, RELEASE, SHOW BUDGETS, SHOW HOLDS, PERSONAL, CREATE MATERIALIZED VIEW,
+  DROP MATERIALIZED VIEW, SHOW VIEWS
 `);
 
 /** No word is reserved. These are coloured as keywords wherever they stand, as far as they can be. */
@@ -30,7 +31,7 @@ export const KEYWORDS = new Set([
 export const COMMON_NAMES = new Set(
   list(
     `change, count, database, delta, end, epsilon, from, graph, index, k, next, paths, release, role,
-    rows, to, user, version`,
+    rows, to, user, version, view, views`,
   ),
 );
 

@@ -17,6 +17,8 @@ export interface ServerOptions {
   demo?: DemoSize | 'none';
   /** Whether users must log in, as they do by default. */
   logins?: boolean;
+  /** Further arguments of `retrograph serve`. */
+  args?: string[];
   /** Work on the data directory before the server starts. */
   prepare?: (data: string) => Promise<unknown>;
 }
@@ -48,6 +50,7 @@ export class TestServer {
   static async start({
     demo = 'tiny',
     logins = true,
+    args = [],
     prepare,
   }: ServerOptions = {}): Promise<TestServer> {
     const folder = await mkdtemp(join(tmpdir(), 'retrograph-console-'));
@@ -55,7 +58,7 @@ export class TestServer {
     try {
       if (demo !== 'none') await copyDemo(demo, data);
       await prepare?.(data);
-      const all = ['--data', data, '--http-console', ...(logins ? [] : ['--no-auth'])];
+      const all = ['--data', data, '--http-console', ...(logins ? [] : ['--no-auth']), ...args];
       const process = await serve([
         ...all,
         '--listen',
