@@ -176,7 +176,7 @@ custody: test-programs #> Open escrow with other libraries, and search all files
 		-m custody $(TARGET)/debug/retrograph
 
 .PHONY: copilot
-copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), and the MCP tools with the official SDK
+copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), materialised views of the films, and the MCP tools with the official SDK
 	PYTHONPATH=scripts REQUIREMENTS=scripts/copilot/requirements.txt scripts/python.sh --or-skip copilot \
 		-m copilot $(TARGET)/debug/retrograph --every $(EVERY)
 

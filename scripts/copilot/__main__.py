@@ -1,4 +1,4 @@
-"""Runs both parts of the suite, or one of them. PYTHONPATH must name scripts/.
+"""Runs all parts of the suite, or one of them. PYTHONPATH must name scripts/.
 
 To score all questions and list the misses:
 
@@ -13,25 +13,35 @@ import tempfile
 from custody.program import Program
 from skips import skip
 
-from . import films, tools
+from . import films, tools, views
 
 parser = argparse.ArgumentParser(prog="python -m copilot", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
 parser.add_argument("program", type=pathlib.Path, help="the retrograph command")
-parser.add_argument("--only", choices=["films", "mcp"], help="run this part alone")
+parser.add_argument("--only", choices=["films", "views", "mcp"], help="run this part alone")
 parser.add_argument("--every", type=int, default=1, metavar="N", help="ask every Nth question (default: all)")
 parser.add_argument("--misses", action="store_true", help="list the questions that were answered wrongly or refused wrongly")
 options = parser.parse_args()
 if options.every < 1:
     parser.error("--every must be at least 1")
 path = options.program.resolve()
+source = pathlib.Path(os.environ.get("DATA_DIR", "../shared/data")).resolve() / "film-questions"
 
-if options.only != "mcp":
-    source = pathlib.Path(os.environ.get("DATA_DIR", "../shared/data")).resolve() / "film-questions"
-    if missing := [name for name in films.FILES if not (source / name).is_file()]:
-        skip("copilot/films", f"{source} lacks {', '.join(missing)}.", "Set DATA_DIR to the folder with the public data sets.")
-    else:
-        with tempfile.TemporaryDirectory() as folder:
-            films.check(Program(path, pathlib.Path(folder)), source, every=options.every, lists_misses=options.misses)
-if options.only != "films":
+
+def runs(part: str, files: tuple[str, ...] = ()) -> bool:
+    """Whether a part is wanted and has its files. If it lacks them, it is reported as skipped."""
+    if options.only not in (None, part):
+        return False
+    if missing := [name for name in files if not (source / name).is_file()]:
+        skip(f"copilot/{part}", f"{source} lacks {', '.join(missing)}.", "Set DATA_DIR to the folder with the public data sets.")
+    return not missing
+
+
+if runs("films", films.FILES):
+    with tempfile.TemporaryDirectory() as folder:
+        films.check(Program(path, pathlib.Path(folder)), source, every=options.every, lists_misses=options.misses)
+if runs("views", views.FILES):
+    with tempfile.TemporaryDirectory() as folder:
+        views.check(Program(path, pathlib.Path(folder)), source)
+if runs("mcp"):
     with tempfile.TemporaryDirectory() as folder:
         tools.check(Program(path, pathlib.Path(folder)))
