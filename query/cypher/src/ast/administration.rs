@@ -1,7 +1,7 @@
 //! Statements about users, roles and what roles allow.
 
 use super::{ElementAction, ElementPrivilege, PolicyCommand};
-use super::{Expression, Identifier, Span};
+use super::{Expression, Identifier, Query, Span};
 
 /// A name, or the parameter that gives it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,6 +77,22 @@ pub enum AdministrationCommand {
     ElementPrivilege(Box<ElementPrivilege>),
     /// `CREATE | ALTER | DROP POLICY …`.
     Policy(PolicyCommand),
+    /// `CREATE [OR REPLACE] MATERIALIZED VIEW name [IF NOT EXISTS] AS query`.
+    CreateView {
+        /// Its name.
+        name: NameOrParameter,
+        /// What happens if there is one.
+        existing: OnExisting,
+        /// The query whose rows are stored.
+        query: Box<Query>,
+    },
+    /// `DROP MATERIALIZED VIEW name [IF EXISTS]`.
+    DropView {
+        /// Its name.
+        name: NameOrParameter,
+        /// Do nothing if there is none.
+        if_exists: bool,
+    },
 }
 
 /// What statements of administration are about.

@@ -289,6 +289,8 @@ pub enum ShowSubject {
     Budgets,
     /// `HOLDS`.
     Holds,
+    /// `[MATERIALIZED] VIEWS`.
+    Views,
     /// `CURRENT USER`.
     CurrentUser,
     /// `USERS`.

@@ -22,6 +22,8 @@ impl Parser<'_> {
             command
         } else if let Some(command) = self.policy_command()? {
             command
+        } else if let Some(command) = self.view_command()? {
+            command
         } else if self.is_keyword(Keyword::Create) {
             // `CREATE user = (a)-->(b)` creates a path.
             if self.peek(2) == TokenKind::Equal {

@@ -35,6 +35,7 @@ mod segment;
 mod show;
 mod statement;
 mod types;
+mod view;
 
 pub(crate) use expression::precedence;
 

@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 22] = [
+const SUBJECTS: [&str; 23] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -26,6 +26,7 @@ const SUBJECTS: [&str; 22] = [
     "POLICIES",
     "BUDGETS",
     "HOLDS",
+    "VIEWS",
     "CURRENT USER",
     "USERS",
     "ROLES",
@@ -145,6 +146,13 @@ impl Parser<'_> {
         }
         if self.eat_any(&["HOLDS", "HOLD"]) {
             return Ok(ShowSubject::Holds);
+        }
+        let is_materialized = self.eat_word("MATERIALIZED");
+        if self.eat_any(&["VIEWS", "VIEW"]) {
+            return Ok(ShowSubject::Views);
+        }
+        if is_materialized {
+            return Err(self.unexpected_word("`VIEWS`", &["VIEWS"]));
         }
         if self.eat_any(&["SERVERS", "SERVER"]) {
             return Ok(ShowSubject::Servers);

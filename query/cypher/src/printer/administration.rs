@@ -87,6 +87,21 @@ pub(super) fn command(f: &mut Formatter<'_>, command: &AdministrationCommand) ->
             super::policy::privilege(f, privilege)
         }
         AdministrationCommand::Policy(command) => super::policy::command(f, command),
+        AdministrationCommand::CreateView {
+            name,
+            existing,
+            query,
+        } => {
+            created(f, "MATERIALIZED VIEW", name, *existing)?;
+            write!(f, " AS {query}")
+        }
+        AdministrationCommand::DropView {
+            name,
+            if_exists: condition,
+        } => {
+            write!(f, "DROP MATERIALIZED VIEW {name}")?;
+            if_exists(f, *condition)
+        }
         AdministrationCommand::RevokeGrant(grant) => {
             f.write_str("REVOKE GRANT")?;
             privilege(f, grant, "FROM")

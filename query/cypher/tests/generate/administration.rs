@@ -6,7 +6,7 @@ use retrograph_cypher::ast::*;
 use super::{Generator, STRINGS};
 
 pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
-    let command = match g.below(16) {
+    let command = match g.below(18) {
         0 => AdministrationCommand::CreateUser(CreateUser {
             name: name(g),
             existing: existing(g),
@@ -77,6 +77,15 @@ pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
                 },
             },
         }),
+        15 => AdministrationCommand::CreateView {
+            name: name(g),
+            existing: existing(g),
+            query: Box::new(g.query(true, false)),
+        },
+        16 => AdministrationCommand::DropView {
+            name: name(g),
+            if_exists: g.flip(),
+        },
         _ => AdministrationCommand::Revoke(grant(g)),
     };
     Administration {

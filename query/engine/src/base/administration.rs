@@ -46,6 +46,8 @@ pub(crate) fn procedure(command: &AdministrationCommand) -> &'static str {
             PolicyChange::Alter(_) => "policy.alter",
             PolicyChange::Drop { .. } => "policy.drop",
         },
+        Command::CreateView { .. } => "view.create",
+        Command::DropView { .. } => "view.drop",
     }
 }
 
@@ -87,6 +89,16 @@ pub(crate) fn nobody_keeps_graphs(span: Span) -> Diagnostic {
         "graphs cannot be made or dropped from here",
     )
     .help("a server can, and `retrograph graph`")
+}
+
+/// The error where the program has no materialised views.
+pub(crate) fn nobody_keeps_views(span: Span) -> Diagnostic {
+    Diagnostic::error(
+        Detail::ProcedureNotFound,
+        span,
+        "there are no materialised views here",
+    )
+    .help("a server has them, and so does `retrograph shell`")
 }
 
 #[cfg(test)]

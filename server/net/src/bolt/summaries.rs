@@ -155,6 +155,7 @@ impl Subject {
                 | ShowSubject::Transactions
                 | ShowSubject::TerminateTransactions
                 | ShowSubject::Settings
+                | ShowSubject::Views
                 | ShowSubject::Receipts => Self::Data,
                 _ => Self::Server,
             },

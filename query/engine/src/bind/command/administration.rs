@@ -9,7 +9,9 @@ use retrograph_cypher::ast::{
 };
 use retrograph_graph::value::Value;
 
-use crate::base::administration::{actions, nobody_keeps_graphs, nobody_keeps_users, procedure};
+use crate::base::administration::{
+    actions, nobody_keeps_graphs, nobody_keeps_users, nobody_keeps_views, procedure,
+};
 use crate::bind::query::Statement;
 use crate::bind::{Binder, Bound, Steps};
 use crate::functions::Procedure;
@@ -22,12 +24,16 @@ impl Binder<'_> {
             command,
             AdministrationCommand::CreateDatabase(_) | AdministrationCommand::DropDatabase(_)
         );
-        let is_about_graphs =
-            is_about_database || matches!(command, AdministrationCommand::ForkGraph(_));
         let Some(procedure) = self.procedures.get(procedure(command)).cloned() else {
-            return Err(match is_about_graphs {
-                true => nobody_keeps_graphs(statement.span),
-                false => nobody_keeps_users(statement.span),
+            use AdministrationCommand as Command;
+            return Err(match command {
+                Command::CreateDatabase(_) | Command::DropDatabase(_) | Command::ForkGraph(_) => {
+                    nobody_keeps_graphs(statement.span)
+                }
+                Command::CreateView { .. } | Command::DropView { .. } => {
+                    nobody_keeps_views(statement.span)
+                }
+                _ => nobody_keeps_users(statement.span),
             });
         };
         self.next_clause();
@@ -137,7 +143,21 @@ impl Binder<'_> {
             ],
             Command::Drop {
                 name, if_exists, ..
-            } => vec![self.given_name(name), flag(Some(*if_exists))],
+            }
+            | Command::DropView { name, if_exists } => {
+                vec![self.given_name(name), flag(Some(*if_exists))]
+            }
+            Command::CreateView {
+                name,
+                existing: on_existing,
+                query,
+            } => {
+                vec![
+                    self.given_name(name),
+                    text(query.span.text(self.source)),
+                    text(existing(*on_existing)),
+                ]
+            }
             Command::CreateDatabase(_) | Command::DropDatabase(_) => Vec::new(),
             Command::ForkGraph(fork) => {
                 let mut arguments = vec![

@@ -11,7 +11,7 @@ use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::{FULLTEXT_KEYS_MAX, IndexSort, PropertyTypes, RuleKind};
 
 use super::index_options;
-use crate::base::administration::nobody_keeps_users;
+use crate::base::administration::{nobody_keeps_users, nobody_keeps_views};
 use crate::bind::call::result_place;
 use crate::bind::projection::Column;
 use crate::bind::query::Statement;
@@ -128,7 +128,10 @@ impl Binder<'_> {
 
     fn listing(&self, show: &Show) -> Bound<show::Listing> {
         let listing = show::listing(&show.subject, self.procedures);
-        listing.ok_or_else(|| nobody_keeps_users(show.span))
+        listing.ok_or_else(|| match show.subject {
+            ShowSubject::Views => nobody_keeps_views(show.span),
+            _ => nobody_keeps_users(show.span),
+        })
     }
 
     fn show_arguments(&mut self, show: &Show) -> Bound<Vec<Expression>> {

@@ -145,6 +145,15 @@ pub(super) fn holds(procedures: &Procedures) -> Option<Listing> {
     })
 }
 
+/// `SHOW VIEWS`.
+pub(super) fn views(procedures: &Procedures) -> Option<Listing> {
+    Some(Listing {
+        procedure: Arc::clone(procedures.get("view.list")?),
+        shown: usize::MAX,
+        hidden: &["builds", "updates"],
+    })
+}
+
 /// `SHOW [POPULATED] ROLES [WITH USERS]`.
 pub(super) fn roles(
     procedures: &Procedures,
