@@ -40,7 +40,9 @@ pub use base::private::{PRIVATE_QUERY, Spend, SpendSlot};
 pub use base::restriction::{PastPolicy, Restriction, ViewRequest};
 pub use base::schema_items::{personal_statements, schema_statements};
 pub use base::summary::{Consistency, Counters, Notification, StepProfile, Summary, TrialsProfile};
-pub use base::{authorizer, csv, error, error_codes, host_info, output, summary, types};
+pub use base::{
+    authorizer, csv, error, error_codes, host_info, materialized, output, summary, types,
+};
 pub use bind::{Compiled, compile, compile_with};
 pub use engine::execution::{Listener, Listeners, Outcome, Report, Subject};
 pub use engine::options::{AsOf, CatchUp, Fence, Parameters, RunOptions};

@@ -100,11 +100,11 @@ fn each_rule_applies_to_its_example_and_can_be_switched_off() {
         },
     );
     let (graph, mut never_applied, mut without_rows) = (graph(), Vec::new(), Vec::new());
-    // It takes a query that runs long. `trials.rs` has the example.
+    // One takes a query that runs long, and has its example in `trials.rs`. The other takes the crate `retrograph-views`.
     for rule in Rule::ALL
         .iter()
         .copied()
-        .filter(|rule| *rule != Rule::AdaptiveJoinOrder)
+        .filter(|rule| !matches!(rule, Rule::AdaptiveJoinOrder | Rule::MaterializedView))
     {
         let text = examples
             .remove(rule.name())

@@ -305,6 +305,7 @@ impl Database {
             subjects: sealing.as_ref().map(|sealing| Arc::clone(&sealing.trace)),
             now: Some(now),
             spend: slot.clone(),
+            is_stated: true,
             ..options.clone()
         };
         let (secret, horizon, none) = (Secret(rand::random()), graph.horizon(), Parameters::new());

@@ -11,6 +11,7 @@ pub mod error;
 pub mod error_codes;
 pub(crate) mod host;
 pub mod host_info;
+pub mod materialized;
 pub mod needs;
 pub mod output;
 pub mod planner_statistics;

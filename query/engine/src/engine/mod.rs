@@ -39,6 +39,7 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 use run::Run;
+use run::materialized::DeferredRead;
 pub use settings::EngineSettings;
 use trace::{Stage, measure};
 
@@ -54,6 +55,7 @@ use crate::base::determinism::{Circumstances, Drawn};
 use crate::base::error::QueryError;
 use crate::base::host::Host;
 use crate::base::host_info::{Caller, HostInfo, Servers};
+use crate::base::materialized::ViewCatalog;
 use crate::base::needs::Effect;
 use crate::base::output::RowSink;
 use crate::base::planner_statistics::Answers;
@@ -83,6 +85,7 @@ pub struct Engine {
     procedures: RwLock<Arc<Procedures>>,
     rewriters: RwLock<Arc<[Arc<dyn Rewriter>]>>,
     csv: RwLock<Option<Arc<dyn CsvSource>>>,
+    views: RwLock<Option<Arc<dyn ViewCatalog>>>,
     host: Arc<Host>,
     contended: Arc<Contended>,
 }
@@ -98,6 +101,8 @@ pub struct OpenTransaction {
     registration: Registration,
     /// How its statements changed the graph.
     accesses: Mutex<Vec<Access>>,
+    /// Its statements that materialised views have answered.
+    deferred: Mutex<Vec<DeferredRead>>,
     /// What its changes take.
     reservation: Reservation,
     /// Its place in the line of the graph.
@@ -258,6 +263,7 @@ impl Engine {
             procedures: RwLock::new(Arc::new(procedures)),
             rewriters: RwLock::default(),
             csv: RwLock::default(),
+            views: RwLock::default(),
             host,
             contended: Arc::default(),
         }
@@ -438,6 +444,7 @@ impl Engine {
             restriction: Mutex::default(),
             drawn: Drawn::new(options.spend.clone()),
             is_anew: options.is_anew,
+            is_stated: options.is_stated,
         };
         told(graph, run.alone(graph, now, sink))
     }
@@ -472,6 +479,7 @@ impl Engine {
             scope,
             registration,
             accesses: Mutex::default(),
+            deferred: Mutex::default(),
             attempts: Mutex::new(graph.attempts(HONOURED_MAX)),
             opening: Mutex::default(),
             is_version_told: AtomicBool::new(false),
@@ -572,6 +580,7 @@ impl Engine {
             restriction: Mutex::default(),
             drawn: Drawn::new(options.spend.clone()),
             is_anew: options.is_anew,
+            is_stated: options.is_stated,
         };
         told(graph, run.within(transaction, graph, now, sink))
     }

@@ -99,6 +99,8 @@ pub struct RunOptions {
     pub answers: Option<Arc<Answers>>,
     /// Whether an answer about the past is to be found again though it may be known; for checking it.
     pub is_anew: bool,
+    /// Whether the answer gets a receipt. If that depends on the order of rows, no materialised view is used.
+    pub is_stated: bool,
     /// Whether a row is dropped for which a condition fails; for repeating a query that has had an answer. Such a row was
     /// in none, but another plan may test it before it finds that out.
     pub drops_failing_rows: bool,

@@ -19,6 +19,7 @@ use smallvec::SmallVec;
 use super::adaptive::alternatives::Alternatives;
 use super::options::Parameters;
 use super::rewriter::Rewriter;
+use super::run::materialized::Substitutes;
 use super::view_schema::ViewSchema;
 use crate::base::determinism::Repeats;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
@@ -61,13 +62,15 @@ pub(crate) struct Prepared {
     /// How far another run gives the same answer.
     pub(crate) repeats: Repeats,
     /// Whether it sorts its rows by all that they show.
-    is_ordered: bool,
+    pub(super) is_ordered: bool,
     /// Whether its rows follow from its parameters and the state that it reads, however that is named.
     pub(crate) follows_from_state: bool,
     /// What the planner was told, if the answer follows the plan.
     pub(crate) answers: Option<Arc<Answers>>,
     /// The plans that may take its place while it runs.
     pub(super) alternatives: Option<Alternatives>,
+    /// The plans that read materialised views in its place.
+    pub(super) substitutes: Substitutes,
     /// How many of its first steps only read, and repeat.
     pub(super) reading: usize,
     /// The schema for which the plan was made.
@@ -105,7 +108,7 @@ pub(super) struct Request<'r> {
 
 impl Request<'_> {
     /// The statement that is planned.
-    fn statement(self) -> Result<Statement, QueryError> {
+    pub(super) fn statement(self) -> Result<Statement, QueryError> {
         let mut statement = retrograph_cypher::parse(self.text)?;
         for rewriter in self.rewriters {
             rewriter.rewrite(&mut statement, self.read)?;
@@ -235,6 +238,7 @@ impl Prepared {
             applied: compiled.rules,
             plan,
             epoch,
+            substitutes: Substitutes::default(),
             idle: Mutex::default(),
             moment: Mutex::default(),
             was_short: AtomicBool::new(false),

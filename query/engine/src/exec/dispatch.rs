@@ -19,6 +19,7 @@ use super::operators::{expand, load_csv, scan, unwind, write};
 use super::pipeline::{Flow, Kind, Rest, State, row_count};
 use super::vector::Vector;
 use crate::base::error::QueryError;
+use crate::base::materialized::VIEW_SCAN;
 use crate::plan::{Operator, Step};
 
 /// Lets a step do for one half of a batch after the other what failed for the whole of it. The error is raised by the
@@ -447,6 +448,9 @@ pub(super) fn operate(
             };
             apply::union(branches, states, &batch, live, context, rest)
         }
+        Operator::CallProcedure {
+            procedure, yields, ..
+        } if procedure.name == VIEW_SCAN => scan::materialized::scan(yields, live, context, rest),
         Operator::CallProcedure {
             procedure,
             arguments,

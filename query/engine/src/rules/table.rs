@@ -141,6 +141,8 @@ rules! {
     executor {
         ResultCache "result_cache"
             "Answers a repeated query about the past from memory.";
+        MaterializedView "materialized_view"
+            "Reads the rows of a materialised view in place of a pattern.";
         AdaptiveJoinOrder "adaptive_join_order"
             "Tries other join orders while a slow query runs, and switches to one that finishes first.";
         ParallelScan "parallel_scan"

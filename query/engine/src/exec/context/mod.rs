@@ -40,6 +40,7 @@ use crate::base::csv::CsvSource;
 use crate::base::determinism::Drawn;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
+use crate::base::materialized::ViewRows;
 use crate::base::output::{Ends, Views};
 use crate::base::restriction;
 use crate::base::restriction::{Restriction, ViewRequest};
@@ -147,6 +148,8 @@ pub(crate) struct Context<'a> {
     pub(crate) width: usize,
     /// The files that LOAD CSV may read.
     pub(crate) csv: Option<Arc<dyn CsvSource>>,
+    /// The rows of the materialised view that the plan scans.
+    pub(crate) materialized: Option<&'a ViewRows>,
     /// Plans the queries that procedures are given as text.
     pub(crate) planner: Planner,
     /// Which shortcuts may be taken, and which have been.
@@ -253,7 +256,7 @@ static NOBODY: LazyLock<Caller> = LazyLock::new(Caller::default);
 
 impl Limits {
     /// What ends another query with this one.
-    fn ending(&self) -> Ending {
+    pub(crate) fn ending(&self) -> Ending {
         let tokens = self.cancel.iter().chain(&self.terminated);
         Ending {
             cancel: Some(CancelToken::within(tokens.cloned())),
@@ -340,6 +343,7 @@ impl<'a> Context<'a> {
             subqueries: Subqueries::default(),
             width,
             csv: None,
+            materialized: None,
             planner,
             rules,
             nests_deeply: false,
@@ -419,6 +423,7 @@ impl<'a> Context<'a> {
             subqueries: std::mem::take(&mut self.subqueries),
             width: self.width,
             csv: self.csv.clone(),
+            materialized: None,
             planner: self.planner,
             rules: self.rules,
             nests_deeply: self.nests_deeply,

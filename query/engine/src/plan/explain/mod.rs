@@ -22,6 +22,7 @@ use super::operator::{AggregateCall, Each, Found, Operator, Pipeline, Seek, Seek
 use super::path_program::Select;
 use super::time_range::{Axis, Find, MatchVersions};
 use super::{Plan, ViewClause, slots, visit};
+use crate::base::materialized::VIEW_SCAN;
 use crate::base::summary::{StepProfile, TrialsProfile};
 use crate::functions::{self, Aggregator};
 use crate::plan::operator::StoredCount;
@@ -414,6 +415,15 @@ impl Table<'_> {
             ),
             Operator::Union(_) => ("Union", String::new()),
             Operator::Fork(_) => ("Fork", String::new()),
+            Operator::CallProcedure {
+                procedure, yields, ..
+            } if procedure.name == VIEW_SCAN => {
+                let slots: Vec<Slot> = yields.iter().map(|(_, slot)| *slot).collect();
+                (
+                    "MaterializedViewScan",
+                    format!("{} YIELD {}", procedure.description, texts.slots(&slots)),
+                )
+            }
             Operator::CallProcedure {
                 procedure,
                 arguments,

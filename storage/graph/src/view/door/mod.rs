@@ -109,6 +109,12 @@ impl GraphRead {
         self.mask.is_some()
     }
 
+    /// Whether the policy is known to hide none of some elements, and none of some of their properties.
+    #[must_use]
+    pub fn shows_all(&self, among: Among<'_>, keys: &[KeyId]) -> bool {
+        self.hides_none(among, Keys::These(keys))
+    }
+
     /// Raw access, if the policy hides none of some elements and of some of their properties, and none of these is sealed.
     #[inline]
     pub(super) fn unfiltered(&self, among: Among<'_>, keys: Keys<'_>) -> Option<&RawRead> {

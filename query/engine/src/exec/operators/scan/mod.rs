@@ -5,6 +5,7 @@ pub(crate) mod block_filters;
 pub(crate) mod composite_seek;
 pub(crate) mod count_store;
 mod id_range;
+pub(crate) mod materialized;
 mod min_max;
 pub(crate) mod node_filters;
 mod ordered_index;

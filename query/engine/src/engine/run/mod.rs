@@ -1,6 +1,9 @@
 //! One statement as it runs: by itself or in an open transaction, reading a view or writing.
 
-use std::borrow::Cow;
+mod known;
+pub(super) mod materialized;
+mod state;
+
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -15,28 +18,23 @@ use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
 
 use super::adaptive::Trials;
 use super::adaptive::first_rows::run_beside;
-use super::options::{AsOf, CatchUp, RunOptions};
+use super::options::{CatchUp, RunOptions};
 use super::prepared::{Prepared, plan_given};
-use super::result_cache::{Answer, Lookup, Question};
 use super::trace::{Stage, Trace, measure};
-use super::{Engine, Inner, OpenTransaction, view_of};
+use super::{Engine, Inner, OpenTransaction};
 use crate::base::determinism::{Circumstances, Drawn, Repeats};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
 use crate::base::restriction;
-use crate::base::restriction::{PastPolicy, Restriction, ViewRequest};
+use crate::base::restriction::{Restriction, ViewRequest};
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
-use crate::exec::eval_single;
 use crate::exec::operators::subquery::in_transactions::{check_commit, within_transaction};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
-use crate::exec::resolve_view;
 use crate::exec::result_rows::ResultRows;
 use crate::exec::vector::value_bytes;
-use crate::functions::{instant_named, instant_utc};
-use crate::plan::Expression;
 use crate::plan::{Access, explain};
 use crate::rules::{Rule, Rules};
 
@@ -59,7 +57,7 @@ fn deliver(
 /// One run of a compiled statement.
 pub(super) struct Run<'r> {
     pub engine: &'r Engine,
-    pub prepared: &'r Prepared,
+    pub prepared: &'r Arc<Prepared>,
     /// The rules of the executor, which all its contexts share.
     pub rules: Rules,
     pub parameters: &'r [Value],
@@ -82,6 +80,8 @@ pub(super) struct Run<'r> {
     pub options: &'r RunOptions,
     /// Whether an answer that is known is to be found again.
     pub is_anew: bool,
+    /// Whether the answer gets a receipt.
+    pub is_stated: bool,
 }
 
 /// What one execution of a plan leaves behind.
@@ -95,6 +95,8 @@ struct Outcome {
     trials: Option<TrialsProfile>,
     /// The plan that took the place of the statement's own.
     alternative: Option<Arc<Prepared>>,
+    /// The plan that read a materialised view instead. Only `PROFILE` tells of it.
+    substitute: Option<Arc<Prepared>>,
 }
 
 /// A transaction, the number of a statement in it, and what its changes are charged to.
@@ -110,8 +112,7 @@ impl Run<'_> {
     ) -> Result<Summary, QueryError> {
         let (prepared, options) = (self.prepared, self.options);
         if prepared.mode == Some(StatementMode::Explain) {
-            sink.columns(prepared.explained_columns(self.caller))?;
-            return Ok(self.summary(None, None));
+            return self.explain(graph, sink);
         }
         prepared.announce(sink)?;
         if prepared.plan.access != Access::Read && options.protects_data() {
@@ -140,7 +141,8 @@ impl Run<'_> {
             };
             let read = self.admitted(read, now)?;
             let read_at = Some(prepared.moment(&read)?);
-            let outcome = self.answer(read, [now, self.circumstances.transaction_us], sink)?;
+            let outcome =
+                self.answer(graph, read, [now, self.circumstances.transaction_us], sink)?;
             return Ok(self.summary(Some(outcome), read_at));
         }
         if prepared.plan.view.is_some() {
@@ -183,8 +185,7 @@ impl Run<'_> {
     ) -> Result<Summary, QueryError> {
         let prepared = self.prepared;
         if prepared.mode == Some(StatementMode::Explain) {
-            sink.columns(prepared.explained_columns(self.caller))?;
-            return Ok(self.summary(None, None));
+            return self.explain(graph, sink);
         }
         if prepared.plan.commits {
             return Err(within_transaction());
@@ -200,7 +201,7 @@ impl Run<'_> {
                 prepared.announce(sink)?;
                 let read = self.admitted(self.resolve(read.clone(), now)?, now)?;
                 let at = Some(prepared.moment(&read)?);
-                let outcome = self.answer(read, times, sink)?;
+                let outcome = self.answer(graph, read, times, sink)?;
                 Ok(self.summary(Some(outcome), at))
             }
             Inner::Write(_)
@@ -232,6 +233,11 @@ impl Run<'_> {
                 inner.restrict(self.admit(inner.view(), &request)?.visibility);
                 inner.trace(self.options.subjects.clone());
                 self.restriction.lock().present = Some(inner.view());
+                if let Some(outcome) =
+                    self.answer_before_writes(transaction, &inner, times, sink)?
+                {
+                    return Ok(self.summary(Some(outcome), None));
+                }
                 let writes = (&*inner, &transaction.reservation);
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
@@ -239,258 +245,16 @@ impl Run<'_> {
         }
     }
 
-    /// Decides what the caller may see of a version that the statement is about to read. In a cluster it first decides again
-    /// whether the caller may run the statement, by rights that are at least as new as that version.
-    fn admit(&self, seen: Version, request: &ViewRequest) -> Result<Restriction, QueryError> {
-        if let Some(copy) = &self.options.catch_up {
-            if !copy.is_cleared() {
-                self.limits.wait(|| copy.clear(seen))??;
-            }
-            super::authorize(self.options, self.prepared)?;
-        }
-        let restriction = Restriction::of(self.options.authorizer.as_deref(), request)?;
-        *self.restriction.lock() = restriction.clone();
-        Ok(restriction)
-    }
-
-    /// Turns the owner's view into the caller's, if the caller is [admitted](Self::admit).
-    fn admitted(&self, read: GraphRead, now: i64) -> Result<GraphRead, QueryError> {
-        let read = read.traced(self.options.subjects.clone());
-        let present = restriction::present(&read);
-        let past = self.past_policy(&read, now)?;
-        let earlier = past
-            .as_ref()
-            .map(|past| read.at_latest().version_or_zero(past.time))
-            .transpose()?;
-        let restriction = self.admit(
-            read.version(),
-            &ViewRequest {
-                writes: false,
-                past,
-            },
-        )?;
-        let Some(visibility) = &restriction.visibility else {
-            return Ok(read);
-        };
-        let present = restriction.present.unwrap_or(present).max(read.version());
-        self.restriction.lock().present = Some(present);
-        Ok(read.restricted_as_of(visibility, present, earlier.unwrap_or(present))?)
-    }
-
-    /// What `UNDER POLICY` names.
-    fn past_policy(&self, read: &GraphRead, now: i64) -> Result<Option<PastPolicy>, QueryError> {
-        let Some(clause) = &self.prepared.plan.policy else {
-            return Ok(None);
-        };
-        let visible = self.restricted_for_clauses(read)?;
-        self.in_clause(visible.as_ref().unwrap_or(read), now, |context, now| {
-            let time = match eval_single(&clause.moment, context)? {
-                Value::Int(number) => match u64::try_from(number).map(Version) {
-                    Ok(version) if version <= read.latest() => read.version_time(version)?,
-                    _ => {
-                        return Err(RuntimeError::argument(format!(
-                            "`UNDER POLICY`: there is no version {number}"
-                        ))
-                        .into());
-                    }
-                },
-                instant => instant_named(&instant)?,
-            };
-            if time.0 > now {
-                let message = format!("`UNDER POLICY`: {} lies in the future", instant_utc(time.0));
-                return Err(RuntimeError::argument(message).into());
-            }
-            let user = match clause
-                .user
-                .as_ref()
-                .map(|user| eval_single(user, context))
-                .transpose()?
-            {
-                None => None,
-                Some(Value::String(name)) => Some(name),
-                Some(_) => {
-                    return Err(
-                        RuntimeError::type_error("the name after `FOR USER` is a string").into(),
-                    );
-                }
-            };
-            Ok(Some(PastPolicy { time, user }))
-        })
-    }
-
-    /// The view that the options name. An instant that the graph has not reached waits for the log.
-    fn view_of(&self, graph: &Arc<Graph>) -> Result<GraphRead, QueryError> {
-        let view = || view_of(graph, self.options);
-        match self.options.as_of {
-            Some(AsOf::Time(time)) if time > graph.applied().time => self.limits.wait(view)?,
-            _ => view(),
-        }
-    }
-
-    /// The view that the text names, or the given one.
-    fn resolve(&self, read: GraphRead, now: i64) -> Result<GraphRead, QueryError> {
-        let Some(clause) = &self.prepared.plan.view else {
-            return Ok(read);
-        };
-        let (read, mut clause) = (
-            read.traced(self.options.subjects.clone()),
-            Cow::Borrowed(clause),
-        );
-        if let Some(visible) = self.restricted_for_clauses(&read)? {
-            self.in_clause(&visible, now, |context, _| {
-                for operand in clause.to_mut().expressions_mut() {
-                    *operand = Expression::Literal(eval_single(operand, context)?);
-                }
-                Ok(())
-            })?;
-        }
-        match self.in_clause(&read, now, |context, _| resolve_view(&clause, context))? {
-            Some(moment) => moment.view(&read),
-            None => Ok(read),
-        }
-    }
-
-    /// The view in which a restricted caller's operands of `AS OF` and `UNDER POLICY` are evaluated, because they may have subqueries.
-    fn restricted_for_clauses(&self, read: &GraphRead) -> Result<Option<GraphRead>, QueryError> {
-        let latest = read.latest();
-        let own = Restriction::of(self.options.authorizer.as_deref(), &ViewRequest::READING)?;
-        let present = own.present.unwrap_or(latest).max(read.version());
-        let restricted = own
-            .visibility
-            .map(|visibility| read.clone().restricted(&visibility, present));
-        Ok(restricted.transpose()?)
-    }
-
-    /// Evaluates a clause that stands before the query. It is also given the time that such clauses take for now.
-    fn in_clause<T>(
-        &self,
-        read: &GraphRead,
-        now: i64,
-        evaluate: impl FnOnce(&mut Context<'_>, i64) -> Result<T, QueryError>,
-    ) -> Result<T, QueryError> {
-        // What was acknowledged has happened: `AS OF` now includes a commit whose time is ahead of the
-        // clock.
-        let given = self.options.circumstances;
-        let now = *self
-            .clause_us
-            .get_or_init(|| given.map_or(now.max(read.reached().0), |it| it.clause_us));
-        let clock = || self.engine.settings.clock.now().0;
-        let times = Times {
-            statement_us: now,
-            transaction_us: now,
-            clock: &clock,
-            latest: self.circumstances.latest,
-            // The view that results is named in the summary, and in the key of an answer that is kept.
-            drawn: &Drawn::default(),
-        };
-        let mut context = Context::new(
-            read.clone(),
-            self.parameters,
-            self.limits,
-            &times,
-            0,
-            plan_given,
-            &self.rules,
-        );
-        context.last = self.circumstances.last;
-        evaluate(&mut context, now)
-    }
-
-    /// Runs the plan over a view, or gives the answer that it gave before if that lasts.
-    fn answer(
-        &self,
-        read: GraphRead,
-        times: [i64; 2],
-        sink: &mut dyn RowSink,
-    ) -> Result<Outcome, QueryError> {
-        let past = &self.engine.past_answers;
-        let question = match self.is_anew || !self.rules.allows(Rule::ResultCache) {
-            true => None,
-            false => Question::of(self.prepared, &read, self.parameters),
-        };
-        let Some(question) = question else {
-            return self.execute(read, None, times, &mut deliver(sink));
-        };
-        let (answer, notes) = match past.get(&question, &read)? {
-            Lookup::Known(known) => {
-                self.rules.note(Rule::ResultCache);
-                return self.repeat(&known, read, sink);
-            }
-            Lookup::Unknown { answer, notes } => (answer, notes),
-        };
-        let read = notes.then(|| read.noting()).flatten().unwrap_or(read);
-        let begun = Instant::now();
-        let mut answer = Some(answer);
-        let outcome = self.execute(read, None, times, &mut |row, views| {
-            let control = sink.row(row, views)?;
-            let is_kept = control == Control::Continue;
-            if !answer
-                .as_mut()
-                .is_some_and(|answer| answer.push(row) && is_kept)
-            {
-                answer = None;
-            }
-            Ok(control)
-        })?;
-        // Elements of other views would have to be read through these.
-        if let (Some(answer), [read]) = (answer, &outcome.views.reads[..])
-            && !self.drawn.has_clock()
-        {
-            past.keep(question, answer.within(begun.elapsed(), read.noted()));
-        }
-        Ok(outcome)
-    }
-
-    /// Gives the rows of an answer that is known; their elements are read through the view.
-    fn repeat(
-        &self,
-        known: &Answer,
-        read: GraphRead,
-        sink: &mut dyn RowSink,
-    ) -> Result<Outcome, QueryError> {
-        let views = Views {
-            reads: vec![read],
-            deleted: Arc::default(),
-        };
-        let mut rows = 0;
-        for row in known.values.chunks(self.prepared.slots.len()) {
-            self.limits.check()?;
-            rows += 1;
-            if let Some(limit) = self.limits.rows_max.filter(|limit| rows > *limit) {
-                return Err(QueryError::TooManyRows { limit });
-            }
-            if sink.row(row, &views)? == Control::Stop {
-                break;
-            }
-        }
-        self.limits.account.produced(rows, 0);
-        Ok(Outcome {
-            rows,
-            counters: Counters::default(),
-            committed: None,
-            profile: None,
-            views,
-            trials: None,
-            alternative: None,
-        })
-    }
-
     /// Runs the plan over a view, or in a transaction; or another plan in its place, if that ends first.
     fn execute(
         &self,
         read: GraphRead,
         writer: Option<Writer<'_>>,
-        [statement_us, transaction_us]: [i64; 2],
+        times: [i64; 2],
         consume: &mut RowConsumer<'_>,
     ) -> Result<Outcome, QueryError> {
         let clock = || self.engine.settings.clock.now().0;
-        let times = Times {
-            statement_us,
-            transaction_us,
-            clock: &clock,
-            latest: self.circumstances.latest,
-            drawn: &self.drawn,
-        };
+        let times = self.times_told(times, &clock);
         let own = self.prepared;
         let Some(trials) = Trials::of(self, &times) else {
             let context = self.context(own, read, self.limits, &times);
@@ -509,6 +273,21 @@ impl Run<'_> {
         }
         (outcome.trials, outcome.alternative) = (trials, alternative);
         Ok(outcome)
+    }
+
+    /// What a plan of the statement is told of time.
+    fn times_told<'t>(
+        &'t self,
+        [statement_us, transaction_us]: [i64; 2],
+        clock: &'t (dyn Fn() -> i64 + Sync),
+    ) -> Times<'t> {
+        Times {
+            statement_us,
+            transaction_us,
+            clock,
+            latest: self.circumstances.latest,
+            drawn: &self.drawn,
+        }
     }
 
     /// A context in which a plan of the statement reads a view.
@@ -641,6 +420,7 @@ impl Run<'_> {
             views: context.views,
             trials: None,
             alternative: None,
+            substitute: None,
         })
     }
 
@@ -768,12 +548,16 @@ impl Run<'_> {
         let valid_at = outcome
             .as_ref()
             .and_then(|outcome| outcome.views.get(0).valid_instant());
+        let substitute = outcome
+            .as_ref()
+            .and_then(|outcome| outcome.substitute.clone());
         let (rows, counters, mut profile, trials, alternative) = match outcome {
             Some(it) => (it.rows, it.counters, it.profile, it.trials, it.alternative),
             None => Default::default(),
         };
         let prepared = alternative.as_deref().unwrap_or(self.prepared);
-        let mut rules = prepared.applied;
+        let shown = substitute.as_deref().unwrap_or(prepared);
+        let mut rules = shown.applied;
         // What the executor did depends on hidden data, too.
         match prepared.is_restricted || self.restriction.lock().visibility.is_some() {
             false => rules = rules | self.rules.applied(),
@@ -783,7 +567,7 @@ impl Run<'_> {
                 .for_each(StepProfile::forget_work),
         }
         let plan = prepared.mode.map(|_| {
-            let table = explain::render_after(trials, &prepared.plan, profile.as_deref());
+            let table = explain::render_after(trials, &shown.plan, profile.as_deref());
             explain::with_rules(table, rules)
         });
         Summary {
