@@ -28,6 +28,8 @@ pub struct Limits {
     pub units_per_second: Option<u64>,
     /// How many request units may be saved up and used at once; ten seconds' worth if absent.
     pub units_burst: Option<u64>,
+    /// How much memory the materialised views of a tenant's graphs may take. The views enforce it, and have a default.
+    pub view_bytes_max: Option<u64>,
 }
 
 impl Default for Limits {
@@ -41,6 +43,7 @@ impl Default for Limits {
             rows_max: None,
             units_per_second: None,
             units_burst: None,
+            view_bytes_max: None,
         }
     }
 }
@@ -73,7 +76,7 @@ pub enum BadLimit {
 
 impl Limits {
     /// The names of the limits, by which they are kept and set.
-    pub const NAMES: [&'static str; 8] = [
+    pub const NAMES: [&'static str; 9] = [
         "weight",
         "concurrent",
         "queued",
@@ -82,6 +85,7 @@ impl Limits {
         "rows",
         "unitsPerSecond",
         "unitsBurst",
+        "viewBytes",
     ];
 
     /// How many request units may be saved up, if their rate is limited.
@@ -93,7 +97,7 @@ impl Limits {
 
     /// The limits as numbers, in the order of [`Self::NAMES`].
     #[must_use]
-    pub fn values(&self) -> [Option<i64>; 8] {
+    pub fn values(&self) -> [Option<i64>; 9] {
         let large = |value: Option<u64>| value.map(|it| i64::try_from(it).unwrap_or(i64::MAX));
         [
             Some(i64::from(self.weight)),
@@ -107,6 +111,7 @@ impl Limits {
             large(self.rows_max),
             large(self.units_per_second),
             large(self.units_burst),
+            large(self.view_bytes_max),
         ]
     }
 
@@ -124,6 +129,7 @@ impl Limits {
             "weight" => (1, WEIGHT_MAX),
             // A queue of none: whoever cannot run at once is rejected.
             "queued" => (0, i64::from(u32::MAX)),
+            "viewBytes" => (0, i64::MAX),
             "concurrent" => (1, i64::from(u32::MAX)),
             // Leaves room for arithmetic in thousandths.
             "unitsPerSecond" | "unitsBurst" => (1, 1_000_000_000_000),
@@ -149,7 +155,8 @@ impl Limits {
             }
             "rows" => self.rows_max = large,
             "unitsPerSecond" => self.units_per_second = large,
-            _ => self.units_burst = large,
+            "unitsBurst" => self.units_burst = large,
+            _ => self.view_bytes_max = large,
         }
         Ok(())
     }
@@ -166,7 +173,7 @@ mod tests {
             limits.set(name, Some(number)).expect("a limit");
         }
         let told: Vec<_> = limits.values().into_iter().flatten().collect();
-        assert_eq!(told, (10..18).collect::<Vec<i64>>());
+        assert_eq!(told, (10..19).collect::<Vec<i64>>());
         for name in Limits::NAMES {
             limits.set(name, None).expect("taken away");
         }

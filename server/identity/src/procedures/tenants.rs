@@ -51,7 +51,7 @@ pub(super) fn entries() -> Vec<Entry> {
         Entry::new(Needs::ADMINISTER,
             "tenant.setLimits",
             "Says what the users of a tenant may take together: weight, concurrent, queued, timeMs, memoryBytes, \
-             rows, unitsPerSecond, unitsBurst. What is not named stays; null takes a limit away.",
+             rows, unitsPerSecond, unitsBurst, viewBytes. What is not named stays; null takes a limit away.",
         )
         .takes("name", Type::String)
         .takes("limits", Type::Map)
@@ -71,6 +71,9 @@ pub(super) fn entries() -> Vec<Entry> {
             let name = call.arguments.text(0)?;
             let limits = call.directory.user_limits(&name)?;
             let limits = call.arguments.limits(1, limits)?;
+            if limits.view_bytes_max.is_some() {
+                return Err(call.arguments.wrong(1, "without `viewBytes`, which only a tenant has"));
+            }
             Ok(call.directory.limit_user(call.actor(), &name, &limits)?)
         }),
         Entry::new(Needs::ADMINISTER,
