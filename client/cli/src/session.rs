@@ -42,6 +42,7 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
+    retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
 
@@ -56,6 +57,7 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
+    retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
 

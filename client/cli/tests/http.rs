@@ -303,6 +303,9 @@ fn dashboard_alerts_and_docs_name_metrics_that_exist() {
     );
     // A tenant is told of once it has run something.
     served.query("RETURN 1").success();
+    served
+        .query("CREATE MATERIALIZED VIEW v AS MATCH (n) RETURN count(*)")
+        .success();
     let (_, metrics) = ask(&served.metrics, "GET", "/metrics");
     let told: BTreeSet<String> = metrics
         .lines()

@@ -8,6 +8,7 @@ use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
+use retrograph_views::SlowQueries;
 
 use crate::admission::AdmissionController;
 
@@ -75,6 +76,20 @@ pub(crate) fn procedures(turns: &Arc<AdmissionController>) -> Vec<Procedure> {
         }),
     };
     vec![slow_queries, load]
+}
+
+/// The slow queries from which materialised views are suggested.
+pub(crate) fn slow_texts(turns: &Arc<AdmissionController>) -> Arc<SlowQueries> {
+    let turns = Arc::clone(turns);
+    Arc::new(move |caller| {
+        let records = turns
+            .slow
+            .latest(|query| may_see(caller, query) && *query.database == *caller.origin.database());
+        records
+            .into_iter()
+            .map(|query| (query.text, query.time.saturating_sub(query.waited)))
+            .collect()
+    })
 }
 
 fn may_see(caller: &Caller, query: &SlowQuery) -> bool {

@@ -13,6 +13,7 @@ use retrograph_partners::Partners;
 use retrograph_privacy::BasicComposition;
 use retrograph_psi::PlannerSettings;
 use retrograph_server::Database;
+use retrograph_views::Views;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -340,12 +341,14 @@ impl Server {
             }
         };
         let copilot = Copilot::attach(&database);
+        let turns = AdmissionController::new(&options.turns);
+        let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
         let shared = Arc::new(Shared {
             database,
             access: options.access,
             workers: Workers::new(options.workers_max),
-            metrics: Metrics::new(Budgets::new(BasicComposition), copilot),
-            turns: AdmissionController::new(&options.turns),
+            metrics: Metrics::new(Budgets::new(BasicComposition), copilot, views),
+            turns,
             partners: Partners::new(options.psi.clone(), certificate.is_some()),
             traces,
             cluster: options.cluster,

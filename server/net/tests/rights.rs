@@ -22,7 +22,7 @@ const READING: &[&str] = &[
     "graph.receiptToken", "graph.receipts", "graph.recordStep", "graph.replay", "graph.residency", "graph.retention", "graph.retentionCuts",
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",
     "role.list", "role.members", "server.load", "server.slowQueries", "tenant.list", "user.current", "user.grants", "user.list",
-    "copilot.ask", "copilot.check", "copilot.list",
+    "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",
 ];
 
 fn server() -> Fixture {

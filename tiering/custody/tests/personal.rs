@@ -316,3 +316,36 @@ fn the_salt_of_an_import_is_gone_after_an_erasure_in_the_family_only() {
         [false, false, true]
     );
 }
+
+#[test]
+fn no_materialised_view_keeps_a_personal_value() {
+    let site = Site::new();
+    retrograph_views::Views::attach(&site.database, None);
+    site.owner("g", DECLARE);
+    let (emails, counts) = (
+        "MATCH (p:Person) RETURN p.email",
+        "MATCH (p:Person) RETURN p, count(*)",
+    );
+    site.owner("g", &format!("CREATE MATERIALIZED VIEW early AS {emails}"));
+    site.owner("g", "CREATE (:Person {id: 1, email: 'ann@example.org'})");
+    site.owner("g", &format!("CREATE MATERIALIZED VIEW people AS {counts}"));
+    for query in [
+        emails,
+        "MATCH (p:Person {email: 'ann@example.org'}) RETURN p",
+        "MATCH (p:Person) RETURN properties(p)",
+    ] {
+        site.refuses(
+            None,
+            "g",
+            &format!("CREATE MATERIALIZED VIEW late AS {query}"),
+            "personal property",
+        );
+    }
+    assert_eq!(site.owner("g", emails), "ann@example.org");
+    site.erase("g", 1);
+    assert_eq!(site.owner("g", emails), "null");
+    assert_eq!(
+        site.owner("g", "SHOW VIEWS YIELD state, hits"),
+        "set aside,0;ready,2"
+    );
+}

@@ -190,8 +190,16 @@ impl Site {
     }
 
     fn options(&self, user: Option<&str>, graph: &str) -> RunOptions {
+        let origin = Origin {
+            user: user.map(Into::into),
+            database: Some(graph.into()),
+            ..Origin::default()
+        };
         let Some(user) = user else {
-            return RunOptions::default();
+            return RunOptions {
+                origin,
+                ..RunOptions::default()
+            };
         };
         let credentials = retrograph_identity::Credentials::Certificate {
             user: user.into(),
@@ -202,10 +210,7 @@ impl Site {
             .authenticate(&credentials, None, self.database.system_graph().now())
             .unwrap();
         RunOptions {
-            origin: Origin {
-                user: Some(user.into()),
-                ..Origin::default()
-            },
+            origin,
             commit: CommitInfo {
                 actor: Arc::clone(&principal.id),
                 ..CommitInfo::default()

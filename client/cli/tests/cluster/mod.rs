@@ -19,6 +19,7 @@ mod repairs;
 mod rights;
 mod shared_connections;
 mod transfers;
+mod views;
 
 use std::io::{BufRead, BufReader, Read, Write as _};
 use std::net::{TcpListener, TcpStream};

@@ -11,6 +11,7 @@ mod members;
 mod questions;
 mod requests;
 mod tenants;
+mod views;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,6 +23,7 @@ pub use requests::{End, Register, Requests};
 use retrograph_budgets::Budgets;
 use retrograph_copilot::Copilot;
 use retrograph_server::{Database, GraphStatistics};
+use retrograph_views::Views;
 pub use tenants::{Tenant, Tenants};
 
 use crate::admission::AdmissionController;
@@ -37,6 +39,7 @@ pub struct Metrics {
     /// The privacy budgets, which count their alerts.
     pub budgets: Arc<Budgets>,
     copilot: Arc<Copilot>,
+    views: Views,
     started: SystemTime,
 }
 
@@ -51,10 +54,11 @@ pub struct Open {
 
 impl Metrics {
     /// Nothing counted yet.
-    pub fn new(budgets: Arc<Budgets>, copilot: Arc<Copilot>) -> Self {
+    pub fn new(budgets: Arc<Budgets>, copilot: Arc<Copilot>, views: Views) -> Self {
         Self {
             budgets,
             copilot,
+            views,
             requests: Register::default(),
             failed_logins: AtomicU64::new(0),
             started: SystemTime::now(),
@@ -99,6 +103,7 @@ database.residency_refusals() as f64,
         write_traces(&mut out, traces);
         write_engine(&mut out, database);
         questions::write(&mut out, &self.copilot.statistics());
+        views::write(&mut out, &self.views);
         write_storage(&mut out, database);
         if let Some(statistics) = database
             .repositories()

@@ -1,0 +1,8 @@
+//! Tests of materialised views in a database without a server.
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+mod commands;
+mod random;
+mod rewriting;
+mod support;
+mod upkeep;
