@@ -94,7 +94,7 @@ fn run(seed: u64, steps: usize) {
             // A relationship cannot hold while one of its nodes does not, so some writes are refused.
             let text = write(&mut random, step > steps / 4);
             let ran = site.text(None, &text);
-            println!(
+            eprintln!(
                 "seed {seed}, step {step}, version {}: {text}: {ran:?}",
                 site.graph().latest().0
             );

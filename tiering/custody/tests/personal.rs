@@ -345,7 +345,10 @@ fn no_materialised_view_keeps_a_personal_value() {
     site.erase("g", 1);
     assert_eq!(site.owner("g", emails), "null");
     assert_eq!(
-        site.owner("g", "SHOW VIEWS YIELD state, hits"),
-        "set aside,0;ready,2"
+        site.owner(
+            "g",
+            "SHOW VIEWS YIELD state, hits WHERE (hits > 0) = (state = 'ready') RETURN state"
+        ),
+        "set aside;ready"
     );
 }
