@@ -1,0 +1,1 @@
+"""Checks `gds.*` with Neo4j's `graphdatascience` client against NetworkX, and queries that read files over HTTPS."""
