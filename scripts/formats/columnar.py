@@ -1,0 +1,201 @@
+"""Parquet, as pyarrow and `retrograph export` write it."""
+import datetime
+import random
+import uuid
+from decimal import Decimal
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from .graph import nodes
+from .importer import Importer
+from .people import AS_KNOWS, AS_PEOPLE, ENDS, KNOWS, PEOPLE, expected, together
+
+UTC = datetime.UTC
+NOON = datetime.datetime(2024, 2, 29, 12, 30, 15, 123000)
+EARLY = datetime.datetime(1969, 12, 31, 23, 59, 59, 999999)
+TOKEN = uuid.UUID("12345678-1234-5678-1234-567812345678")
+
+# The type of a column, its values, and what they become if that is something else.
+TYPES: dict[str, tuple[Any, list[Any], list[Any] | None]] = {
+    "bool": (pa.bool_(), [True, False], None),
+    "int8": (pa.int8(), [-128, 127], None),
+    "int16": (pa.int16(), [-(2**15), 2**15 - 1], None),
+    "int32": (pa.int32(), [-(2**31), 2**31 - 1], None),
+    "int64": (pa.int64(), [-(2**63), 2**63 - 1], None),
+    "uint8": (pa.uint8(), [0, 255], None),
+    "uint32": (pa.uint32(), [0, 2**32 - 1], None),
+    "uint64": (pa.uint64(), [2**63 - 1, 2**64 - 1], [2**63 - 1, str(2**64 - 1)]),
+    "float16": (pa.float16(), [0.5, -2.0], None),
+    "float32": (pa.float32(), [0.25, -3.0], None),
+    "float64": (pa.float64(), [0.1 + 0.2, 5e-324], None),
+    "unbounded": (pa.float64(), [float("nan"), float("-inf")], None),
+    "string": (pa.string(), ["", " a;b,\"c\"\n北京 "], None),
+    "lookalike": (pa.string(), ["007", "\\N"], None),
+    "large": (pa.large_string(), ["x", "y"], None),
+    "category": (pa.dictionary(pa.int8(), pa.string()), ["red", "red"], None),
+    "binary": (pa.binary(), [b"", b"\0\xff"], None),
+    "fixed": (pa.binary(2), [b"ab", b"\0\xff"], None),
+    "uuid": (pa.uuid(), [TOKEN.bytes, TOKEN.bytes], [str(TOKEN), str(TOKEN)]),
+    "price": (pa.decimal128(9, 2), [Decimal("19.99"), Decimal("-0.05")], [19.99, -0.05]),
+    "count": (pa.decimal128(18, 0), [Decimal(2**53 + 1), Decimal(0)], [2**53 + 1, 0]),
+    "exact": (
+        pa.decimal256(50, 10),
+        [Decimal("12345678901234567890.0123456789"), Decimal("1.5")],
+        ["12345678901234567890.0123456789", 1.5],
+    ),
+    "date": (pa.date32(), [datetime.date(1, 1, 1), datetime.date(9999, 12, 31)], None),
+    "time_ms": (pa.time32("ms"), [datetime.time(0), NOON.time()], None),
+    "time_us": (pa.time64("us"), [EARLY.time(), NOON.time()], None),
+    "local_ms": (pa.timestamp("ms"), [NOON, datetime.datetime(1900, 1, 1)], None),
+    "local_us": (pa.timestamp("us"), [NOON, EARLY], None),
+    "local_ns": (pa.timestamp("ns"), [1, None], [{"$localdatetime": "1970-01-01T00:00:00.000000001"}, None]),
+    "instant": (pa.timestamp("us", "Europe/Oslo"), [NOON.replace(tzinfo=UTC), EARLY.replace(tzinfo=UTC)], None),
+    "nothing": (pa.null(), [None, None], None),
+    "integers": (pa.list_(pa.int64()), [[1, 2, 3], []], None),
+    "strings": (pa.large_list(pa.string()), [["a;b", ""], ["[c]"]], None),
+    "pair": (pa.list_(pa.float64(), 2), [[0.5, 1.0], [2.0, 3.0]], None),
+    "dates": (pa.list_(pa.date32()), [[NOON.date()], []], None),
+}
+
+
+def write(importer: Importer, name: str, rows: list[dict[str, Any]], **options: Any) -> None:
+    pq.write_table(pa.Table.from_pylist(rows), importer.folder / name, **options)
+
+
+def check_each_compression(importer: Importer) -> None:
+    """All files go into one graph, each with its own label."""
+    codecs, rows = ["none", "snappy", "gzip", "brotli", "lz4", "zstd"], [{"n": n, "text": f"row {n % 7}"} for n in range(200)]
+    for codec in codecs:
+        write(importer, f"{codec}.parquet", rows, compression=codec)
+    graph = importer.load("parquet " + " ".join(f"--nodes {codec}={codec}.parquet" for codec in codecs))
+    graph.equals(it for codec in codecs for it in nodes(codec, rows))
+
+
+def check_types_and_nulls(importer: Importer) -> None:
+    layouts: dict[str, dict[str, Any]] = {
+        "Default": {},
+        "Second": {"data_page_version": "2.0", "use_dictionary": False, "store_decimal_as_integer": True},
+        "Older": {"use_compliant_nested_type": False, "row_group_size": 1},
+    }
+    table = pa.table({name: pa.array([first, None, last], kind) for name, (kind, (first, last), _) in TYPES.items()})
+    for label, options in layouts.items():
+        pq.write_table(table, importer.folder / f"{label}.parquet", **options)
+    first, last = ({name: (read or written)[at] for name, (_, written, read) in TYPES.items()} for at in (0, 1))
+    graph = importer.load("parquet " + " ".join(f"--nodes {label}={label}.parquet" for label in layouts))
+    graph.equals(it for label in layouts for it in nodes(label, [first, {}, last]))
+
+
+def check_timestamps_of_spark(importer: Importer) -> None:
+    write(importer, "t.parquet", [{"at": NOON}, {"at": EARLY}], flavor="spark", use_deprecated_int96_timestamps=True)
+    importer.load("parquet t.parquet --label T").equals(nodes("T", ({"at": it.replace(tzinfo=UTC)} for it in (NOON, EARLY))))
+
+
+def check_rows_stay_aligned_across_pages_and_groups(importer: Importer) -> None:
+    rows = [
+        {"id": n, "odd": n if n % 2 else None, "list": None if n % 5 == 0 else list(range(n, n + n % 4))} for n in range(2_600)
+    ]
+    write(importer, "many.parquet", rows, row_group_size=1_100, data_page_size=256, write_batch_size=50)
+    importer.load(f"parquet many.parquet {AS_PEOPLE} --batch 1000").equals(nodes("Person", rows))
+
+
+def check_structs_become_columns(importer: Importer) -> None:
+    rows: list[dict[str, Any]] = [
+        {"id": 1, "home": {"city": "Oslo", "geo": {"lat": 59.9}}, "cars": [{"make": "Saab", "year": 1999}]},
+        {"id": 2, "home": None, "cars": []},
+    ]
+    write(importer, "p.parquet", rows)
+    flat: list[dict[str, Any]] = [
+        {"id": 1, "home_city": "Oslo", "home_geo_lat": 59.9, "cars_make": ["Saab"], "cars_year": [1999]},
+        {"id": 2, "cars_make": [], "cars_year": []},
+    ]
+    importer.load(f"parquet p.parquet {AS_PEOPLE}").equals(nodes("Person", flat))
+
+
+def check_lists_of_lists_are_refused_unless_ignored(importer: Importer) -> None:
+    write(importer, "p.parquet", [{"id": 1, "grid": [[1], [2]]}])
+    importer.refuses("grid.*list of lists.*IGNORE", f"parquet p.parquet {AS_PEOPLE}")
+    importer.load(f"parquet p.parquet {AS_PEOPLE} --column grid:IGNORE").equals(nodes("Person", [{"id": 1}]))
+
+
+def check_relationships(importer: Importer) -> None:
+    write(importer, "p.parquet", PEOPLE)
+    write(importer, "k.parquet", KNOWS)
+    importer.load(f"parquet {together('p.parquet', 'k.parquet')}").equals(expected())
+    importer.load(f"parquet p.parquet {AS_PEOPLE}", f"parquet k.parquet {AS_KNOWS}").equals(expected())
+
+
+def check_ends_that_pandas_made_floats_find_integer_ids(importer: Importer) -> None:
+    people, knows = [{"id": 1}, {"id": 2}], [{"from": 1.0, "to": 2.0}]
+    write(importer, "p.parquet", [{**it, "__index_level_0__": 7} for it in people])
+    write(importer, "k.parquet", knows)
+    importer.load(f"parquet {together('p.parquet', 'k.parquet')}").equals(expected(people, knows))
+    importer.load(f"parquet p.parquet {AS_PEOPLE}", f"parquet k.parquet {AS_KNOWS}").equals(expected(people, knows))
+
+
+def check_at_a_server(importer: Importer) -> None:
+    people = [{**it, "born": NOON.date(), "scores": [1.5, 2.0]} for it in PEOPLE]
+    write(importer, "p.parquet", people)
+    write(importer, "k.parquet", KNOWS)
+    with importer.program.serving():
+        importer.load(f"parquet {together('p.parquet', 'k.parquet')}").equals(expected(people))
+    importer.graph().equals(expected(people))
+
+
+def check_own_export_is_imported_again(importer: Importer) -> None:
+    importer.write("empty.jsonl", '{"type":"node","id":"0","labels":["Start"]}\n')
+    importer.load("jsonl empty.jsonl")
+    importer.program.run(
+        "query g1",
+        """CREATE (a:Person:Actor {id: 'a', name: 'Ana', born: date('1990-01-02'), tags: ['x;y', ''], size: 1}),
+            (b:Person {id: 'b', size: 1.5, `a b`: true, term: duration('P1M'), at: datetime('2020-01-01T01:00+01:00')}),
+            (a)-[:KNOWS {since: 2020}]->(b), (b)-[:LIKES]->(b), ({alone: true})""",
+    )
+    original = importer.graph()
+    importer.program.run("export g1 --format parquet --to out")
+    importer.load("parquet --nodes out/nodes.parquet --relationships out/relationships.parquet").equals(original.elements)
+
+
+def check_rejects_have_their_row(importer: Importer) -> None:
+    write(importer, "p.parquet", [*PEOPLE, {"id": "a", "name": "again"}, {"id": None, "name": "nobody"}], row_group_size=2)
+    write(importer, "k.parquet", [*KNOWS, {"from": "a", "to": "zed", "how": "never"}])
+    graph, (repeated, nameless, dangling) = importer.load_with_rejects(f"parquet {together('p.parquet', 'k.parquet')}")
+    graph.equals(expected())
+    repeated.is_at("p.parquet", 5, "'a' exists")
+    nameless.is_at("p.parquet", 6, "(?i)id")
+    dangling.is_at("k.parquet", 4, "zed")
+    assert nameless.column == 1, nameless
+
+
+def check_wrong_files_and_flags(importer: Importer) -> None:
+    write(importer, "p.parquet", PEOPLE)
+    write(importer, "k.parquet", KNOWS)
+    whole = (importer.folder / "p.parquet").read_bytes()
+    for content in (b"", whole[: len(whole) // 2], whole[:-1], b"id,name\na,Ana\nb,Ben\n"):
+        importer.write("bad.parquet", content)
+        importer.refuses(r"bad\.parquet.*Parquet", f"parquet bad.parquet {AS_PEOPLE}")
+    importer.refuses(r"absent\.parquet", f"parquet absent.parquet {AS_PEOPLE}")
+    importer.refuses("key.*id, name", "parquet p.parquet --id-column key")
+    importer.refuses("--type", f"parquet k.parquet {ENDS}")
+    importer.refuses("--source-column", "parquet k.parquet --type KNOWS")
+    importer.refuses("import parquet", f"csv p.parquet {AS_PEOPLE}")
+
+
+def check_damage_gives_no_panic(importer: Importer) -> None:
+    """Without checksums, some damage cannot be noticed, so an import may also succeed."""
+    rows = [{"id": n, "name": f"name {n % 9}", "list": [n] * (n % 3)} for n in range(100)]
+    write(importer, "p.parquet", rows, compression="none", store_schema=False)
+    whole, chance = (importer.folder / "p.parquet").read_bytes(), random.Random(1)
+    for _ in range(20):
+        at = chance.randrange(4, len(whole) - 16)
+        importer.write("bad.parquet", whole[:at] + chance.randbytes(8) + whole[at + 8 :])
+        importer.count += 1
+        done = importer.attempt("parquet bad.parquet --label P")
+        assert done.returncode == 0 or (done.returncode in (1, 4) and "bad.parquet" in done.stderr), (at, done)
+
+
+def check_a_page_with_a_wrong_checksum_is_refused(importer: Importer) -> None:
+    write(importer, "p.parquet", [{"name": "Annabel"}], compression="none", write_page_checksum=True, write_statistics=False)
+    importer.write("bad.parquet", (importer.folder / "p.parquet").read_bytes().replace(b"Annabel", b"Annabex"))
+    importer.refuses(r"bad\.parquet.*(?i:checksum|damaged)", "parquet bad.parquet --label P")

@@ -1,0 +1,98 @@
+"""Workbooks, as openpyxl writes them."""
+import datetime
+from collections.abc import Sequence
+from typing import Any
+
+import openpyxl
+from openpyxl.utils.datetime import CALENDAR_MAC_1904
+
+from .graph import nodes
+from .importer import Importer
+from .people import AS_KNOWS, AS_PEOPLE, KNOWS, PEOPLE, expected, table, together
+
+
+def workbook(**sheets: Sequence[Sequence[Any]]) -> Any:
+    book = openpyxl.Workbook()
+    book.remove(book.active)
+    for name, rows in sheets.items():
+        sheet = book.create_sheet(name)
+        for row in rows:
+            sheet.append(row)
+    return book
+
+
+def check_types_in_both_date_systems(importer: Importer) -> None:
+    row = {
+        "id": 1,
+        "text": " 007 ",
+        "truth": False,
+        "large": 123_456_789_012_345,
+        "fraction": -0.1,
+        "day": datetime.date(2024, 2, 29),
+        "old": datetime.date(1904, 3, 1),
+        "moment": datetime.datetime(2024, 12, 31, 23, 59, 59),
+        "precise": datetime.datetime(2024, 1, 1, 8, 0, 0, 250_000),
+        "time": datetime.time(9, 30),
+        "term": datetime.timedelta(hours=36),
+        "absent": None,
+    }
+    books = {name: workbook(Data=table([row])) for name in ("Windows", "Mac", "Iso")}
+    books["Mac"].epoch = CALENDAR_MAC_1904
+    books["Iso"].iso_dates = True
+    for name, book in books.items():
+        book.save(importer.folder / f"{name}.xlsx")
+    graph = importer.load("xlsx " + " ".join(f"--nodes {name}={name}.xlsx" for name in books))
+    graph.equals(it for name in books for it in nodes(name, [row | {"term": {"$duration": "PT36H"}}]))
+
+
+def check_title_lines_and_margins(importer: Importer) -> None:
+    header, *rows = ([None, *row] for row in table(PEOPLE))
+    book = workbook(People=[["Staff of 2024"], [], ["Printed on", datetime.date(2024, 1, 1)], header, rows[0], [], *rows[1:]])
+    book["People"].merge_cells("A1:C1")
+    book["People"]["F20"].number_format = "0.00"
+    book.save(importer.folder / "p.xlsx")
+    importer.load(f"xlsx p.xlsx {AS_PEOPLE} --skip-lines 3").equals(expected(knows=[]))
+    importer.refuses("Staff of 2024.*--skip-lines", f"xlsx p.xlsx {AS_PEOPLE}")
+
+
+def check_several_sheets(importer: Importer) -> None:
+    book = workbook(Notes=[["Read me"]], People=table(PEOPLE), Knows=table(KNOWS))
+    book.save(importer.folder / "b.xlsx")
+    importer.load(f"xlsx {together('b.xlsx!People', 'b.xlsx!Knows')}").equals(expected())
+    importer.load(f"xlsx b.xlsx --sheet People {AS_PEOPLE}", f"xlsx b.xlsx --sheet Knows {AS_KNOWS}").equals(expected())
+    importer.refuses("--sheet.*Notes, People, Knows", f"xlsx b.xlsx {AS_PEOPLE}")
+    importer.refuses("Notes, People, Knows", f"xlsx b.xlsx --sheet Staff {AS_PEOPLE}")
+    book.active = 1
+    book["Notes"].sheet_state = book["Knows"].sheet_state = "hidden"
+    book.save(importer.folder / "b.xlsx")
+    importer.load(f"xlsx b.xlsx {AS_PEOPLE}").equals(expected(knows=[]))
+
+
+def check_sheets_of_nodes_are_imported_one_after_the_other(importer: Importer) -> None:
+    workbook(Cats=[["name"], ["Tom"]], Dogs=[["name"], ["Rex"], ["Bo"]]).save(importer.folder / "b.xlsx")
+    graph = importer.load("xlsx b.xlsx --sheet Cats --label Cat", "xlsx b.xlsx --sheet Dogs --label Dog")
+    graph.equals(nodes("Cat", [{"name": "Tom"}]) + nodes("Dog", [{"name": "Rex"}, {"name": "Bo"}]))
+
+
+def check_error_cells_are_rejects(importer: Importer) -> None:
+    rows: list[list[Any]] = [["Title"], ["id", "share"], [1, 0.5], [], [2, "#DIV/0!"], [3, "#N/A"], [4, 0.25, "stray"]]
+    workbook(Data=rows).save(importer.folder / "e.xlsx")
+    command = f"xlsx e.xlsx {AS_PEOPLE} --skip-lines 1"
+    graph, (division, absent, stray) = importer.load_with_rejects(command)
+    graph.equals(nodes("Person", [{"id": 1, "share": 0.5}]))
+    division.is_at("e.xlsx", 5, "#DIV/0!")
+    absent.is_at("e.xlsx", 6, "#N/A")
+    stray.is_at("e.xlsx", 7, "outside the columns")
+    importer.load(f"{command} --column share:IGNORE --rejects-max 1").equals(nodes("Person", ({"id": n} for n in (1, 2, 3))))
+
+
+def check_wrong_files(importer: Importer) -> None:
+    workbook(People=table(PEOPLE)).save(importer.folder / "p.xlsx")
+    whole = (importer.folder / "p.xlsx").read_bytes()
+    older_format = bytes.fromhex("d0cf11e0a1b11ae1") + bytes(1_024)
+    for content in (b"", whole[: len(whole) // 2], b"id,name\na,Ana\n", older_format):
+        importer.write("bad.xlsx", content)
+        importer.refuses(r"bad\.xlsx.*format xlsx", f"xlsx bad.xlsx {AS_PEOPLE}")
+    workbook(Empty=[]).save(importer.folder / "blank.xlsx")
+    importer.refuses("sheet is empty", f"xlsx blank.xlsx {AS_PEOPLE}")
+    importer.refuses("import xlsx", f"csv p.xlsx {AS_PEOPLE}")
