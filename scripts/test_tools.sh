@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the tools of the system that tests need, when run as root on Debian or Ubuntu: those for power cuts and full
-# disks, for networks that can be cut, for certificates and for environments of Python. This script never fails, because a
-# test that lacks a tool reports itself as skipped.
+# disks, for networks that can be cut, for certificates and for environments of Python, and PostgreSQL. This script never
+# fails, because a test that lacks a tool reports itself as skipped.
 set -euo pipefail
 command -v apt-get >/dev/null && [ "$(id -u)" = 0 ] || exit 0
 
@@ -11,6 +11,7 @@ for tool in xfs_io=xfsprogs mkfs.ext4=e2fsprogs mount=mount losetup=mount falloc
   command -v "${tool%=*}" >/dev/null || missing[${tool#*=}]=1
 done
 python3 -c 'import ensurepip' 2>/dev/null || missing[python3-venv]=1
+command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing[postgresql]=1
 ((${#missing[@]})) || exit 0
 
 echo "test tools: installing ${!missing[*]}" >&2
