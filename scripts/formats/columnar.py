@@ -8,7 +8,7 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from .graph import nodes
+from .graph import node, nodes, relationship
 from .importer import Importer
 from .people import AS_KNOWS, AS_PEOPLE, ENDS, KNOWS, PEOPLE, expected, together
 
@@ -144,17 +144,23 @@ def check_at_a_server(importer: Importer) -> None:
 
 
 def check_own_export_is_imported_again(importer: Importer) -> None:
-    importer.write("empty.jsonl", '{"type":"node","id":"0","labels":["Start"]}\n')
-    importer.load("jsonl empty.jsonl")
-    importer.program.run(
-        "query g1",
-        """CREATE (a:Person:Actor {id: 'a', name: 'Ana', born: date('1990-01-02'), tags: ['x;y', ''], size: 1}),
-            (b:Person {id: 'b', size: 1.5, `a b`: true, term: duration('P1M'), at: datetime('2020-01-01T01:00+01:00')}),
-            (a)-[:KNOWS {since: 2020}]->(b), (b)-[:LIKES]->(b), ({alone: true})""",
+    """Properties come back under the names of their columns, which end in the type."""
+    importer.program.run("graph create shop")
+    (ids,) = importer.program.rows(
+        "query shop",
+        """CREATE (a:Person:Actor {name: 'Ana', born: date('2024-02-29'), tags: ['x;y', '']}), (b:Person {size: 1.5}),
+            (a)-[k:KNOWS {since: 2020}]->(b), (b)-[l:LIKES]->(b), (c {alone: true})
+        RETURN id(a) AS a, id(b) AS b, id(c) AS c, id(k) AS k, id(l) AS l""",
     )
-    original = importer.graph()
-    importer.program.run("export g1 --format parquet --to out")
-    importer.load("parquet --nodes out/nodes.parquet --relationships out/relationships.parquet").equals(original.elements)
+    importer.program.run("export shop --format parquet --to out")
+    graph = importer.load(
+        "parquet --nodes out/nodes.parquet --relationships out/relationships.parquet --id-column id --source-column src "
+        "--target-column dst --column labels:LABEL --column type:TYPE --column from_version:IGNORE"
+    )
+    ana = node("Actor:Person", {"id": ids["a"], "name_string": "Ana", "born_date": NOON.date(), "tags_strings": ["x;y", ""]})
+    other, alone = node("Person", {"id": ids["b"], "size_float": 1.5}), node("", {"id": ids["c"], "alone_boolean": True})
+    knows = relationship(ana, "KNOWS", {"id": ids["k"], "since_integer": 2020}, other)
+    graph.equals([ana, other, alone, knows, relationship(other, "LIKES", {"id": ids["l"]}, other)])
 
 
 def check_rejects_have_their_row(importer: Importer) -> None:

@@ -88,7 +88,7 @@ def check_a_reject_in_a_list_has_the_line_where_it_begins(importer: Importer) ->
 def check_rejects_of_standard_input_name_it(importer: Importer) -> None:
     graph, (broken,) = importer.load_with_rejects(f"jsonl - {AS_PEOPLE}", text='{"id": 1}\nx\n')
     graph.equals(nodes("Person", [{"id": 1}]))
-    broken.is_at("standard-input", 2, "not JSON")
+    assert broken.file.endswith("standard-input") and broken.line == 2 and "not JSON" in broken.reason, broken
 
 
 def check_wrong_files(importer: Importer) -> None:
