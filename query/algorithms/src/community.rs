@@ -74,25 +74,45 @@ pub fn louvain<W: Watch>(
     options: Options,
     watch: &mut W,
 ) -> Result<Vec<u32>, W::Error> {
+    Ok(levels(graph, options, u32::MAX, watch)?
+        .pop()
+        .unwrap_or_default())
+}
+
+/// The communities of [`louvain`] after each of its levels, of which there is at least one.
+///
+/// # Errors
+///
+/// If the watch ends it.
+pub fn levels<W: Watch>(
+    graph: &Graph,
+    options: Options,
+    levels_max: u32,
+    watch: &mut W,
+) -> Result<Vec<Vec<u32>>, W::Error> {
     let nodes = graph.nodes() as usize;
-    watch.hold(48 * nodes + 20 * graph.size())?;
+    let mut levels = Vec::new();
     let mut random = Random::new(options.seed);
     let mut community: Vec<u32> = (0..graph.nodes()).collect();
     let mut level: Option<Graph> = None;
     loop {
+        watch.hold((52 + 4 * levels.len()) * nodes + 20 * graph.size())?;
         let current = level.as_ref().unwrap_or(graph);
         let mut moved = one_level(current, options.resolution, &mut random, watch)?;
         let found = renumber(&mut moved);
         for own in &mut community {
             *own = moved[*own as usize];
         }
-        if found == current.nodes() {
-            break;
+        if found < current.nodes() || levels.is_empty() {
+            let mut connected = community.clone();
+            split(graph, &mut connected, watch)?;
+            levels.push(connected);
+        }
+        if found == current.nodes() || levels.len() >= levels_max as usize {
+            return Ok(levels);
         }
         level = Some(merged(current, &moved, found, watch)?);
     }
-    split(graph, &mut community, watch)?;
-    Ok(community)
 }
 
 /// Moves nodes until modularity grows no more.
@@ -290,12 +310,42 @@ pub fn label_propagation<W: Watch>(
     seed: u64,
     watch: &mut W,
 ) -> Result<Vec<u32>, W::Error> {
+    watch.hold(28 * graph.nodes() as usize)?;
+    let mut labels =
+        propagate(graph, (0..graph.nodes()).collect(), iterations, seed, watch)?.labels;
+    renumber(&mut labels);
+    Ok(labels)
+}
+
+/// Labels, and how they were found.
+#[derive(Clone, Debug)]
+pub struct Propagated {
+    /// For each node, one of the labels at the start.
+    pub labels: Vec<u32>,
+    /// The rounds that were run.
+    pub iterations: u32,
+    /// Whether the last one changed nothing.
+    pub has_converged: bool,
+}
+
+/// The same as [`label_propagation`], from a first label for each node. Labels are numbers of nodes.
+///
+/// # Errors
+///
+/// If the watch ends it.
+pub fn propagate<W: Watch>(
+    graph: &Graph,
+    mut label: Vec<u32>,
+    iterations_max: u32,
+    seed: u64,
+    watch: &mut W,
+) -> Result<Propagated, W::Error> {
     let nodes = graph.nodes();
     watch.hold(28 * nodes as usize)?;
-    let mut label: Vec<u32> = (0..nodes).collect();
     let mut tally = Tally::new(nodes as usize);
     let mut random = Random::new(seed);
-    for _ in 0..iterations {
+    let (mut iterations, mut has_converged) = (0, false);
+    while iterations < iterations_max && !has_converged {
         let mut has_changed = false;
         for node in random.order(nodes) {
             let places = graph.places(node);
@@ -318,10 +368,11 @@ pub fn label_propagation<W: Watch>(
             has_changed |= best != own;
             label[node as usize] = best;
         }
-        if !has_changed {
-            break;
-        }
+        (iterations, has_converged) = (iterations + 1, !has_changed);
     }
-    renumber(&mut label);
-    Ok(label)
+    Ok(Propagated {
+        labels: label,
+        iterations,
+        has_converged,
+    })
 }

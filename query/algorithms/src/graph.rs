@@ -143,6 +143,49 @@ impl Graph {
         4 * (self.first.len() + self.neighbours.len()) + 8 * self.weights.len()
     }
 
+    /// Each neighbour of a node once, in ascending order, with what `merge` makes of its weights.
+    #[must_use]
+    pub fn merged_neighbours(&self, node: u32, merge: impl Fn(f64, f64) -> f64) -> Vec<(u32, f64)> {
+        let mut all = Vec::from_iter(
+            self.places(node)
+                .map(|place| (self.neighbour(place), self.weight(place))),
+        );
+        all.sort_by_key(|(neighbour, _)| *neighbour);
+        all.dedup_by(|later, first| {
+            if later.0 == first.0 {
+                first.1 = merge(first.1, later.1);
+            }
+            later.0 == first.0
+        });
+        all
+    }
+
+    /// The same graph with only the lightest relationship to each neighbour, and no node its own neighbour.
+    ///
+    /// # Errors
+    ///
+    /// If the watch ends it.
+    pub fn lightest<W: Watch>(&self, watch: &mut W) -> Result<Self, W::Error> {
+        watch.hold(self.bytes())?;
+        let mut lightest = Self {
+            first: vec![0],
+            ..Self::default()
+        };
+        for node in 0..self.nodes() {
+            watch.work(1 + self.places(node).len())?;
+            for (neighbour, weight) in self
+                .merged_neighbours(node, f64::min)
+                .into_iter()
+                .filter(|(other, _)| *other != node)
+            {
+                lightest.neighbours.push(neighbour);
+                lightest.weights.push(weight);
+            }
+            lightest.first.push(lightest.neighbours.len() as u32);
+        }
+        Ok(lightest)
+    }
+
     /// The same graph with each neighbour once, in ascending order, no node its own neighbour, and no
     /// weights.
     ///

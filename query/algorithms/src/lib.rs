@@ -12,6 +12,7 @@
 //! | [`betweenness`] | betweenness centrality |
 //! | [`community`] | Louvain, label propagation |
 //! | [`cohesion`] | triangles, k-core |
+//! | [`similarity`] | similarity of nodes by their neighbours |
 //! | [`shortest`] | Dijkstra, A*, k shortest paths, which copy only what they come to |
 //!
 //! Invariants: a result is a function of the graph, the options and the seed alone. Loops report their work
@@ -26,6 +27,7 @@ pub mod graph;
 mod order;
 pub mod rank;
 pub mod shortest;
+pub mod similarity;
 mod watch;
 
 pub use graph::{Edge, Graph, Orientation};

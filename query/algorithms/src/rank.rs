@@ -39,6 +39,30 @@ pub fn page_rank<W: Watch>(
     options: &Options,
     watch: &mut W,
 ) -> Result<Vec<f64>, W::Error> {
+    iterate(graph, options, watch).map(|ranks| ranks.scores)
+}
+
+/// The ranks, and how they were found.
+#[derive(Clone, Debug)]
+pub struct Ranks {
+    /// For each node.
+    pub scores: Vec<f64>,
+    /// The rounds that were run.
+    pub iterations: u32,
+    /// Whether the last one changed less than the tolerance.
+    pub has_converged: bool,
+}
+
+/// The same as [`page_rank`], with the number of rounds.
+///
+/// # Errors
+///
+/// If the watch ends it.
+pub fn iterate<W: Watch>(
+    graph: &Graph,
+    options: &Options,
+    watch: &mut W,
+) -> Result<Ranks, W::Error> {
     let nodes = graph.nodes() as usize;
     watch.hold(32 * nodes)?;
     let mut jump = vec![0.0; nodes];
@@ -58,7 +82,8 @@ pub fn page_rank<W: Watch>(
     }
     let mut rank = jump.clone();
     let mut next = vec![0.0; nodes];
-    for _ in 0..options.iterations {
+    let (mut iterations, mut has_converged) = (0, false);
+    while iterations < options.iterations && !has_converged {
         next.fill(0.0);
         let mut stuck = 0.0;
         for node in 0..graph.nodes() {
@@ -81,9 +106,11 @@ pub fn page_rank<W: Watch>(
             change += (next[node] - rank[node]).abs();
         }
         std::mem::swap(&mut rank, &mut next);
-        if change < options.tolerance {
-            break;
-        }
+        (iterations, has_converged) = (iterations + 1, change < options.tolerance);
     }
-    Ok(rank)
+    Ok(Ranks {
+        scores: rank,
+        iterations,
+        has_converged,
+    })
 }
