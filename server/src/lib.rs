@@ -39,6 +39,7 @@ mod registry;
 mod replication;
 mod residency;
 mod retention;
+mod schema_assert;
 mod statistics;
 mod system_records;
 

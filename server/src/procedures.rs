@@ -65,6 +65,7 @@ pub(crate) fn register(database: &Arc<Database>) {
         retain(database),
         retention_cuts(database),
         retention(database),
+        crate::schema_assert::procedure(database),
     ];
     for procedure in procedures
         .into_iter()
