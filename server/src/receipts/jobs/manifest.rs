@@ -28,7 +28,7 @@ pub(super) fn manifest(database: &Arc<Database>) -> Procedure {
         (NAME, Needs::READ),
         "The steps of a `job` in their order, or those `from` one on: the number of the leaf in the ledger, what the leaf \
          hashes, the proof, and the signed tree head that it leads to. The `kind` tells jobs of one name apart: 'import', \
-         'export', 'query', 'verification' or 'index'. For those who may audit, and but for imports for whose job it is.",
+         'export', 'query', 'adapter', 'verification' or 'index'. For those who may audit, and but for imports for whose job it is.",
         &[
             ("job", Type::String),
             ("kind", Type::String),

@@ -77,7 +77,7 @@ fn list(database: &Arc<Database>) -> Procedure {
     listing(
         database,
         ("graph.jobs", Needs::READ),
-        "The exports, long queries, verifications and builds of indexes of this graph, and how far they have come. One that has \
+        "The exports, long queries, runs of adapters, verifications and builds of indexes of this graph, and how far they have come. One that has \
          not ended is `running`, and `at rest` after a minute without a step. Who may not audit sees their own.",
         &[],
         0,
@@ -125,7 +125,8 @@ fn record(database: &Arc<Database>) -> Procedure {
         database,
         ("graph.recordStep", Needs::new(Right::Read, Effect::Record)),
         "States in the ledger that the caller has written so many `bytes` from a `version` of this graph, as the next `step` of \
-         a `job` of the `kind` 'export' or 'query'. `retrograph export` and `retrograph query` call it for --job.",
+         a `job` of the `kind` 'export' or 'query'. `retrograph export` and `retrograph query` call it for --job. \
+         `retrograph adapter run` counts records, with the `kind` 'adapter'.",
         &[
             ("job", Type::String),
             ("kind", Type::String),
@@ -148,7 +149,8 @@ fn record(database: &Arc<Database>) -> Procedure {
                     "a step, a version or a size is none",
                 )),
             };
-            let kind @ (JobKind::Export | JobKind::Query) = kind(arguments, 1)? else {
+            let kind @ (JobKind::Export | JobKind::Query | JobKind::Adapter) = kind(arguments, 1)?
+            else {
                 return Err(RuntimeError::argument("the server states such steps itself").into());
             };
             let (job, version) = (text(arguments, 0), number(3, graph.latest().0)?);

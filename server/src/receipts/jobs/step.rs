@@ -29,10 +29,18 @@ pub enum JobKind {
     Verification,
     /// The server builds an index.
     Index,
+    /// A client runs an adapter.
+    Adapter,
 }
 
 impl JobKind {
-    pub(super) const ALL: [Self; 4] = [Self::Export, Self::Query, Self::Verification, Self::Index];
+    pub(super) const ALL: [Self; 5] = [
+        Self::Export,
+        Self::Query,
+        Self::Verification,
+        Self::Index,
+        Self::Adapter,
+    ];
 
     /// What it is called.
     #[must_use]
@@ -42,6 +50,7 @@ impl JobKind {
             Self::Query => "query",
             Self::Verification => "verification",
             Self::Index => "index",
+            Self::Adapter => "adapter",
         }
     }
 }
@@ -58,7 +67,7 @@ impl FromStr for JobKind {
     fn from_str(name: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|kind| kind.name() == name);
         found.ok_or_else(|| {
-            format!("{name:?} is none of 'export', 'query', 'verification' and 'index'")
+            format!("{name:?} is none of 'export', 'query', 'verification', 'index' and 'adapter'")
         })
     }
 }
@@ -110,7 +119,7 @@ pub struct JobStep {
     pub version: u64,
     /// What is made: the form of an export, the hash of a query, the name of an index.
     pub subject: String,
-    /// How much is done: bytes of a file, commits that were checked, thousandths of an index.
+    /// How much is done: bytes of a file, records of an adapter, commits that were checked, thousandths of an index.
     pub done: u64,
     /// How much there is to do, if that is known.
     pub total: Option<u64>,
