@@ -31,6 +31,9 @@ BUNDLED = {
     "zstd-sys": ("Zstandard", ["zstd/LICENSE"]),
 }
 
+# Crates that are published without the licence text of their repository, with a crate of that repository which has it.
+SIBLINGS = {"alloc-stdlib": "alloc-no-stdlib"}
+
 HEADER = """\
 Third-party notices for Retrograph
 
@@ -128,9 +131,11 @@ def crate_notices(crate: Crate, allowed: list[str], standard: Path) -> Iterator[
         yield f"{library}, bundled with {crate.name}", read(crate.directory / name)
     candidates = crate.directory.glob("*" if bundled else "**/*")
     files = sorted(file for file in candidates if file.is_file() and LICENCE_FILE.match(file.name) and file.suffix != ".rs")
+    if crate.name in SIBLINGS:
+        files = sorted(crate.directory.parent.glob(f"{SIBLINGS[crate.name]}-[0-9]*/LICENSE"))[-1:]
     for file in files:
         yield title, read(file)
-    if any(file.parent == crate.directory for file in files):
+    if any(file.parent == crate.directory or crate.name in SIBLINGS for file in files):
         return
     holders = ", ".join(re.sub(r"\s*<.*>", "", author) for author in crate.authors) or f"the authors of {crate.name}"
     for licence in chosen:
