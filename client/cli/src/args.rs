@@ -1,5 +1,6 @@
 //! The command line: subcommands, options and their help.
 
+mod adapter;
 mod approval;
 mod backup;
 mod console;
@@ -18,6 +19,7 @@ mod tier;
 use std::path::PathBuf;
 use std::time::Duration;
 
+pub use self::adapter::{AdapterAction, ContractArguments, FeedArguments, SingerArguments};
 pub use self::console::ConsoleArguments;
 pub use self::copilot::{AskArguments, McpArguments};
 pub use self::custody::{
@@ -32,6 +34,7 @@ use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 pub use import::{
     CsvArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource, Neo4jArguments,
+    TableArguments, XlsxArguments,
 };
 pub use job::JobAction;
 pub use key::{KeyAction, TrustedArguments};
@@ -168,7 +171,12 @@ pub enum Command {
     /// Load data into a graph
     Import {
         #[command(subcommand)]
-        source: ImportSource,
+        source: Box<ImportSource>,
+    },
+    /// Make, run and test adapters, which map the records of a partner to a graph
+    Adapter {
+        #[command(subcommand)]
+        action: AdapterAction,
     },
     /// Write a graph, now or as it was, in a form that `import` reads
     Export(ExportArguments),

@@ -45,6 +45,9 @@ pub trait Conversation {
     /// Why the queries are run, for receipts and policies.
     fn set_purpose(&mut self, purpose: Option<&str>);
 
+    /// What is recorded with commits outside of transactions.
+    fn set_provenance(&mut self, source: &str, activity: Option<&str>);
+
     /// Has every statement refused that would change something.
     fn forbid_changes(&mut self);
 

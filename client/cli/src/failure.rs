@@ -4,6 +4,7 @@ use std::fmt;
 
 use retrograph_daemon::DaemonError;
 use retrograph_engine::QueryError;
+use retrograph_errors::ErrorCode;
 pub use retrograph_errors::chain;
 use retrograph_graph::GraphError;
 use retrograph_server::{DataDirError, DatabaseError};
@@ -31,6 +32,8 @@ pub struct Failure {
     message: String,
     /// Whether the message shows where in the text something is wrong.
     is_placed: bool,
+    /// The code of the error, if a statement has failed.
+    pub error_code: Option<ErrorCode>,
 }
 
 impl Failure {
@@ -45,6 +48,7 @@ impl Failure {
             kind,
             message: format!("error: {}", message.into()),
             is_placed: false,
+            error_code: None,
         }
     }
 
@@ -54,6 +58,7 @@ impl Failure {
             kind: Kind::Interrupted,
             message: message.into(),
             is_placed: false,
+            error_code: None,
         }
     }
 
@@ -63,6 +68,7 @@ impl Failure {
             kind: Kind::Request,
             message,
             is_placed: true,
+            error_code: None,
         }
     }
 
@@ -81,7 +87,7 @@ impl Failure {
 
     /// A failed query: what is wrong is shown in its text, which has a name, such as a file.
     pub fn query(error: &QueryError, text: &str, name: &str) -> Self {
-        match error {
+        let failure = match error {
             QueryError::Compile(diagnostic) => {
                 Self::shown(diagnostic.render_named(text, name).trim_end().to_owned())
             }
@@ -102,7 +108,14 @@ impl Failure {
                 }
             }
             error => Self::new(chain(error)),
-        }
+        };
+        failure.with_code(Some(error.code()))
+    }
+
+    /// The same with the code of its error.
+    #[must_use]
+    pub fn with_code(self, error_code: Option<ErrorCode>) -> Self {
+        Self { error_code, ..self }
     }
 
     /// The same with the line of standard input on which the statement begins.

@@ -11,7 +11,8 @@ const GROUPS: [(&str, &[&str]); 8] = [
     (
         "Everyday commands",
         &[
-            "demo", "console", "query", "shell", "serve", "import", "export", "graph", "info",
+            "demo", "console", "query", "shell", "serve", "import", "adapter", "export", "graph",
+            "info",
         ],
     ),
     (

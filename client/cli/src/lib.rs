@@ -98,7 +98,8 @@ pub fn run() -> ExitCode {
         Command::Tenant { action } => commands::system::tenant::run(&reachable, &action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
-        Command::Import { source } => commands::import::run(&reachable(source.server()), source),
+        Command::Import { source } => commands::import::run(&reachable(source.server()), *source),
+        Command::Adapter { action } => commands::adapter::run(&reachable, &action),
         Command::Export(arguments) => {
             commands::export::run(&reachable(&arguments.server), &arguments)
         }

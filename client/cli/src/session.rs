@@ -42,6 +42,7 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
+    retrograph_gds::attach(&database);
     retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
@@ -57,6 +58,7 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     attach_cold_tier(&database, &settings::of_cold()?);
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
+    retrograph_gds::attach(&database);
     retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
@@ -192,6 +194,10 @@ impl Conversation for Session {
 
     fn set_purpose(&mut self, purpose: Option<&str>) {
         self.0.purpose = purpose.map(Into::into);
+    }
+
+    fn set_provenance(&mut self, source: &str, activity: Option<&str>) {
+        (self.0.source, self.0.activity) = (Some(source.into()), activity.map(Into::into));
     }
 
     fn forbid_changes(&mut self) {

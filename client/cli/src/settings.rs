@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
 use retrograph_config::settings::Backup;
-use retrograph_config::settings::{Cold, Engine, SECTIONS, declarations};
+use retrograph_config::settings::{Cold, Engine, General, SECTIONS, declarations};
 use retrograph_config::{CONFIG_VARIABLE, Declaration, Loaded, Settings, Sources, load};
 
 use crate::failure::{Failure, Kind};
@@ -22,6 +22,7 @@ const CONFIG: &str = "config";
 const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
 /// How those of the section `backup` begin.
 const BACKUP_VARIABLES: &str = "RETROGRAPH_BACKUP_";
+const IMPORT_VARIABLES: &str = "RETROGRAPH_IMPORT_";
 const COLD_VARIABLES: &str = "RETROGRAPH_COLD_";
 const REPOSITORY_VARIABLES: [&str; 2] = [
     "RETROGRAPH_BACKUP_CREDENTIALS_FILE",
@@ -61,6 +62,13 @@ impl SettingArguments {
 /// What the environment says about single queries, for commands that open a data directory themselves.
 pub fn of_engine() -> Result<Engine, Failure> {
     Ok(of_variables(ENGINE_VARIABLES)?.engine)
+}
+
+/// The same about the files that queries may read; `folder` is what the command line says.
+pub fn of_files(folder: Option<&Path>) -> Result<General, Failure> {
+    let mut general = of_variables(IMPORT_VARIABLES)?.general;
+    general.import_dir = folder.map(Path::to_owned).or(general.import_dir);
+    Ok(general)
 }
 
 /// The same about cold history.

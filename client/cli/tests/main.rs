@@ -14,6 +14,7 @@ mod console;
 mod demo;
 mod deploy;
 mod directory;
+mod feeds;
 mod http;
 mod indexes;
 mod jepsen;

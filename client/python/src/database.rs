@@ -89,6 +89,7 @@ fn open(path: &Path, create: bool) -> Result<Arc<Database>, String> {
     attach_cold_tier(&database, &settings.cold);
     attach_custody(&database, &settings.backup);
     Copilot::attach(&database);
+    retrograph_gds::attach(&database);
     retrograph_views::Views::attach(&database, None);
     Ok(database)
 }

@@ -26,7 +26,7 @@ pub mod plan;
 pub mod rules;
 
 pub use base::authorizer::{Authorizer, Refusal, RequiredPrivileges, Rights, Shape};
-pub use base::csv::{CsvFile, CsvSource};
+pub use base::csv::{CsvFile, CsvSource, JsonFile};
 pub use base::determinism::{Circumstances, Drawn, Repeats, Source};
 pub use base::error::{QueryError, RuntimeError, RuntimeKind};
 pub use base::host_info::{

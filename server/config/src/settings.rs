@@ -18,6 +18,17 @@ settings! {
         default_graph: Option<String>, flag "graph";
         /// The folder whose files LOAD CSV may read, as file:///name.csv. Not set: none may be read.
         import_dir: Option<PathBuf>;
+        /// The hosts from which LOAD CSV and `apoc.load.json` may read over HTTPS, between commas: `example.org`,
+        /// `*.example.org`, `example.org:8443`. Redirects are held to the list too. Not set: none.
+        import_hosts: Option<String>;
+        /// The authorities that vouch for those hosts, in PEM. Not set: those that the system trusts.
+        import_authority: Option<PathBuf>;
+        /// The largest file that a query downloads.
+        import_bytes_max: Bytes = "1GiB";
+        /// Let LOAD CSV ignore the fields of a line beyond those of the header, as Neo4j does.
+        import_extra_fields: bool = "false";
+        /// Let LOAD CSV read a backslash and a quote within quotes as a quote, as Neo4j does.
+        import_backslash_escapes: bool = "false";
         /// The highest format of stores that is written, 5 or more, so that an upgrade can be taken back. One member
         /// holds a whole cluster back. Not set: the newest that all members know.
         format_level: Option<usize>;

@@ -56,6 +56,10 @@ pub fn surroundings(settings: &Settings, loaded: &Loaded, running: bool) -> Vec<
         let readable = import_folder(folder).map(drop);
         judge("import_dir", readable.map_err(|error| chain(&error)));
     }
+    if settings.general.import_hosts.is_some() {
+        let usable = crate::database::import_hosts(&settings.general).map(drop);
+        judge("import_hosts", usable.map_err(|error| chain(&error)));
+    }
     if let Some(path) = &settings.access.token_issuers {
         let described = read_issuers(path).map(drop);
         judge(

@@ -102,7 +102,7 @@ impl OpenedDaemon {
         }
         limit_queries(&database, &settings.engine)?;
         database.trust_stale_users(settings.access.trust_stale_users);
-        read_csv_from(&database, settings.general.import_dir.as_deref())?;
+        read_csv_from(&database, &settings.general)?;
         if let Some(path) = &settings.receipts.passphrase_file {
             database.seal_keys_with(read_passphrase(path)?);
         }

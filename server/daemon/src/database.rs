@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use retrograph_config::settings::Engine;
+use retrograph_config::settings::{Engine, General};
 use retrograph_engine::RuleSet;
 use retrograph_engine::rules::UnknownRule;
-use retrograph_ingest::ImportFolder;
+use retrograph_ingest::{ImportFolder, QueryFiles, Web};
 use retrograph_keys::Passphrase;
 use retrograph_server::Database;
 
@@ -33,17 +33,45 @@ pub(crate) fn disabled_rules(settings: &Engine) -> Result<RuleSet, UnknownRule> 
         .parse()
 }
 
-/// Lets queries read the files of a folder.
+/// Lets queries read the files of the import folder and of the listed hosts.
 ///
 /// # Errors
-/// The folder cannot be used.
-pub fn read_csv_from(database: &Database, folder: Option<&Path>) -> Result<(), DaemonError> {
-    if let Some(path) = folder {
-        database
-            .engine()
-            .read_csv_from(Arc::new(import_folder(path)?));
+/// The folder, the list or the authorities cannot be used.
+pub fn read_csv_from(database: &Database, settings: &General) -> Result<(), DaemonError> {
+    let files = QueryFiles {
+        folder: settings
+            .import_dir
+            .as_deref()
+            .map(import_folder)
+            .transpose()?,
+        web: import_hosts(settings)?,
+        ignores_extra_fields: settings.import_extra_fields,
+        has_backslash_escapes: settings.import_backslash_escapes,
+    };
+    if files.folder.is_some() || files.web.is_some() {
+        database.engine().read_csv_from(Arc::new(files));
     }
     Ok(())
+}
+
+pub(crate) fn import_hosts(settings: &General) -> Result<Option<Web>, DaemonError> {
+    let web = |hosts: &str| {
+        let (hosts, agent) = (
+            hosts.parse()?,
+            retrograph_identity::web_agent(settings.import_authority.as_deref(), true)?,
+        );
+        Ok(Web {
+            agent,
+            hosts,
+            bytes_max: settings.import_bytes_max.size() as u64,
+        })
+    };
+    settings
+        .import_hosts
+        .as_deref()
+        .map(web)
+        .transpose()
+        .map_err(DaemonError::ImportHosts)
 }
 
 pub(crate) fn import_folder(path: &Path) -> Result<ImportFolder, DaemonError> {

@@ -31,6 +31,9 @@ pub enum DaemonError {
     /// The data directory cannot be used.
     #[error(transparent)]
     Database(#[from] DatabaseError),
+    /// The hosts of downloads, or their authorities.
+    #[error("`import_hosts` cannot be used: {0}")]
+    ImportHosts(String),
     /// The folder for `LOAD CSV` cannot be used.
     #[error("cannot use {} as import folder", .path.display())]
     ImportFolder {

@@ -45,6 +45,10 @@ pub struct Session {
     pub timeout: Option<Duration>,
     /// Why statements are run, as receipts and commits record it.
     pub purpose: Option<Arc<str>>,
+    /// Where the data of its commits comes from.
+    pub source: Option<Arc<str>>,
+    /// The process that its commits are a part of.
+    pub activity: Option<Arc<str>>,
     /// Whether answers get receipts.
     pub wanted: Wanted,
     /// Whether statements that would change something are refused.
@@ -66,6 +70,8 @@ impl Session {
             parameters: Parameters::new(),
             timeout: None,
             purpose: None,
+            source: None,
+            activity: None,
             wanted: Wanted::Nothing,
             is_read_only: false,
             database,
@@ -218,6 +224,8 @@ impl Session {
             commit: CommitInfo {
                 actor: Arc::clone(&self.actor),
                 purpose: self.purpose.clone(),
+                source: self.source.clone(),
+                activity: self.activity.clone(),
                 ..CommitInfo::default()
             },
             origin: Origin {

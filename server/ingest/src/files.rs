@@ -7,9 +7,22 @@ use crate::source::SourceError;
 
 /// The files that a path names, in the order of their names. A file whose own name has such a character
 /// is meant by it.
-pub(crate) fn expand(path: &Path) -> Result<Vec<PathBuf>, SourceError> {
+///
+/// # Errors
+/// No file has a name of that form.
+pub fn expand(path: &Path) -> Result<Vec<PathBuf>, SourceError> {
     if !has_wildcard(path.as_os_str()) || path.exists() {
         return Ok(vec![path.to_owned()]);
+    }
+    if let Some((form, within)) = path
+        .to_str()
+        .and_then(|text| text.rsplit_once('!'))
+        .filter(|(form, _)| [".zip", ".xlsx"].iter().any(|end| form.ends_with(end)))
+    {
+        let archives = expand(Path::new(form))?.into_iter();
+        return Ok(archives
+            .map(|archive| format!("{}!{within}", archive.display()).into())
+            .collect());
     }
     let mut found = vec![PathBuf::new()];
     for component in path.components() {

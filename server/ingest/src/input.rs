@@ -1,4 +1,4 @@
-//! Files as people bring them, read as UTF-8: plain or in gzip, with a byte-order mark or without, in
+//! Files as people bring them, read as UTF-8: plain, in gzip or in ZIP, with a byte-order mark or without, in
 //! UTF-16 or in the code page of Western Windows.
 //!
 //! What a file says about itself (a mark, the first bytes) is followed. A code page says nothing of
@@ -6,12 +6,14 @@
 //! a byte that UTF-8 never has, so that it can name their place.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use flate2::read::MultiGzDecoder;
+
+use crate::archive;
 
 const READ_BUFFER_BYTES: usize = 1 << 18;
 
@@ -56,20 +58,30 @@ impl Encoding {
 }
 
 /// An open file, as text in UTF-8 without a byte-order mark.
-pub(crate) struct Input {
+pub struct Input {
     text: BufReader<Box<dyn Read + Send>>,
     position: Arc<AtomicU64>,
 }
 
 impl Input {
     /// Opens a file; `encoding` is that of its text where the file does not say it itself.
-    pub(crate) fn open(path: &Path, encoding: Option<Encoding>) -> io::Result<Self> {
-        let position = Arc::new(AtomicU64::new(0));
-        let file = Counted {
-            file: File::open(path)?,
-            position: position.clone(),
+    /// `data.zip!people.csv` names a file within an archive; the name is not needed if the archive has only one.
+    ///
+    /// # Errors
+    /// It cannot be read, or is no text.
+    pub fn open(path: &Path, encoding: Option<Encoding>) -> io::Result<Self> {
+        let (position, (path, member)) = (Arc::new(AtomicU64::new(0)), archive::split(path));
+        let open = || {
+            position.store(0, Ordering::Relaxed);
+            File::open(&path).map(|file| Counted {
+                file,
+                position: position.clone(),
+            })
         };
-        let (head, mut rest) = look_ahead(Box::new(file))?;
+        let (mut head, mut rest) = look_ahead(Box::new(open()?))?;
+        if head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06") || member.is_some() {
+            (head, rest) = look_ahead(archive::choose(&path, member.as_deref())?.open(open()?)?)?;
+        }
         let head = if head.starts_with(b"\x1F\x8B") {
             let unpacked = MultiGzDecoder::new(BufReader::with_capacity(READ_BUFFER_BYTES, rest));
             let (head, unpacked) = look_ahead(Box::new(unpacked))?;
@@ -94,7 +106,8 @@ impl Input {
     }
 
     /// How many bytes of the file have been read.
-    pub(crate) fn position(&self) -> u64 {
+    #[must_use]
+    pub fn position(&self) -> u64 {
         self.position.load(Ordering::Relaxed)
     }
 }
@@ -131,6 +144,14 @@ impl Read for Counted {
     }
 }
 
+impl Seek for Counted {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.file
+            .seek(to)
+            .inspect(|at| self.position.store(*at, Ordering::Relaxed))
+    }
+}
+
 /// The first bytes, and a reader that still has them.
 fn look_ahead(mut source: Box<dyn Read + Send>) -> io::Result<(Vec<u8>, Box<dyn Read + Send>)> {
     let mut head = Vec::with_capacity(HEAD_BYTES);
@@ -147,12 +168,12 @@ fn other_format(head: &[u8]) -> Option<&'static str> {
         (
             0,
             b"PK\x03\x04",
-            "it is a ZIP archive or a workbook such as .xlsx; unpack it, or save the sheet as CSV",
+            "it is a ZIP archive or a workbook within an archive; unpack it first",
         ),
         (
             0,
             b"\xD0\xCF\x11\xE0",
-            "it is a workbook of Excel; save the sheet as CSV",
+            "it is an old or encrypted workbook of Excel; save it as .xlsx or CSV",
         ),
         (
             0,
@@ -170,7 +191,7 @@ fn other_format(head: &[u8]) -> Option<&'static str> {
             "it is compressed with bzip2; unpack it first (gzip is read as it is)",
         ),
         (257, b"ustar", "it is a TAR archive; unpack it first"),
-        (0, b"PAR1", "it is a Parquet file; convert it to CSV first"),
+        (0, b"PAR1", "it is a Parquet file; use `import parquet`"),
         (
             0,
             b"\xFF\xFE\x00\x00",
@@ -343,7 +364,7 @@ mod tests {
     #[test]
     fn a_file_that_is_no_text_is_named_for_what_it_is() {
         for (bytes, name) in [
-            (&b"PK\x03\x04 and more"[..], "xlsx"),
+            (&b"PK\x03\x04 and more"[..], "no whole ZIP archive"),
             (b"\x28\xB5\x2F\xFD and more", "zstd"),
             (b"BZh91AY&SY and more", "bzip2"),
         ] {

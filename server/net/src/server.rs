@@ -342,6 +342,7 @@ impl Server {
         };
         let copilot = Copilot::attach(&database);
         let turns = AdmissionController::new(&options.turns);
+        retrograph_gds::attach(&database);
         let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
         let shared = Arc::new(Shared {
             database,

@@ -9,7 +9,7 @@ const FORBIDDEN: &str = "Neo.ClientError.Security.Forbidden";
 const ACCESS_MODE: &str = "Neo.ClientError.Statement.AccessMode";
 const PASSWORD: &str = "correct horse";
 
-/// The procedures outside of APOC and `db.*` that change nothing, but for records of what was read. A new procedure of the server
+/// The procedures outside of APOC, GDS and `db.*` that change nothing, but for records of what was read. A new procedure of the server
 /// is either declared as a change or added here.
 #[rustfmt::skip]
 const READING: &[&str] = &[
@@ -88,7 +88,7 @@ fn what_changes_anything_is_refused_in_read_mode_and_in_the_past() {
         ..
     } in procedures(&mut admin)
     {
-        let is_of_engine = ["algo.", "apoc.", "db.", "dbms.", "tx."]
+        let is_of_engine = ["algo.", "apoc.", "db.", "dbms.", "gds.", "tx."]
             .iter()
             .any(|it| name.starts_with(it));
         if !is_of_engine {

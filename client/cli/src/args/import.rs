@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{ArgAction, Args, Subcommand, ValueEnum};
 
-use super::{MomentArguments, ServerArguments};
+use super::{MomentArguments, ServerArguments, SingerArguments};
 
 /// What every import is told.
 #[derive(Debug, Args)]
@@ -30,16 +30,16 @@ pub struct ImportArguments {
         value_parser = clap::value_parser!(u64).range(1..))]
     pub batch: u64,
     /// Where rows go that cannot be loaded [default: <job>.rejects.csv]
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, visible_alias = "report-file", value_name = "FILE")]
     pub rejects: Option<PathBuf>,
-    /// Stop when there are more rejects than this
+    /// Stop when there are more rejects than this [default: 0]
     #[arg(
         long,
+        visible_alias = "bad-tolerance",
         value_name = "COUNT",
-        default_value_t = 0,
         conflicts_with = "skip_rejects"
     )]
-    pub rejects_max: u64,
+    pub rejects_max: Option<u64>,
     /// Never stop because of rejects
     #[arg(long)]
     pub skip_rejects: bool,
@@ -63,10 +63,25 @@ pub struct ImportArguments {
 /// `retrograph import …`
 #[derive(Debug, Subcommand)]
 pub enum ImportSource {
-    /// CSV files with typed headers, as neo4j-admin reads them
+    /// CSV files, also in gzip or ZIP: plain, with headers as neo4j-admin reads them, or as APOC writes them
     Csv(CsvArguments),
-    /// A file of JSON objects, as `retrograph export` and APOC write them
-    Jsonl(JsonlArguments),
+    /// JSON: plain records, or what `retrograph export` and APOC write
+    #[command(
+        alias = "json",
+        after_help = "FILE may be `-` for standard input.\n\nExample: retrograph import jsonl --graph shop export.jsonl"
+    )]
+    Jsonl(TableArguments),
+    /// Parquet files
+    #[command(
+        after_help = "Example: retrograph import parquet --graph shop people.parquet --label Person --id-column id"
+    )]
+    Parquet(TableArguments),
+    /// Sheets of Excel workbooks
+    Xlsx(XlsxArguments),
+    /// A GraphML file, as Gephi, yEd, NetworkX and APOC write it
+    Graphml(GraphmlArguments),
+    /// The messages of a Singer tap, on standard input
+    Singer(SingerArguments),
     /// The history of a git repository: commits, authors, files
     Git(GitArguments),
     /// A running Neo4j: nodes, relationships, constraints, indexes
@@ -77,8 +92,12 @@ impl ImportSource {
     /// The server that is asked to import.
     pub const fn server(&self) -> &ServerArguments {
         match self {
-            Self::Csv(arguments) => &arguments.import.server,
-            Self::Jsonl(arguments) => &arguments.import.server,
+            Self::Csv(CsvArguments { table, .. })
+            | Self::Xlsx(XlsxArguments { table, .. })
+            | Self::Jsonl(table)
+            | Self::Parquet(table) => &table.import.server,
+            Self::Graphml(arguments) => &arguments.import.server,
+            Self::Singer(arguments) => &arguments.feed.server,
             Self::Git(arguments) => &arguments.import.server,
             Self::Neo4j(arguments) => &arguments.import.server,
         }
@@ -90,12 +109,89 @@ impl ImportSource {
 #[command(after_help = "Example: retrograph import csv --graph shop --nodes \
     Person=people.csv --relationships KNOWS=knows.csv --column id:ID --column from:START_ID --column to:END_ID")]
 pub struct CsvArguments {
+    #[command(flatten)]
+    pub table: TableArguments,
+    /// Between fields: a character, or tab, comma, semicolon, pipe, space [default: what the header
+    /// line has between its columns]
+    #[arg(long, value_name = "CHARACTER", value_parser = parse_byte)]
+    pub delimiter: Option<u8>,
+    /// Around fields that hold a delimiter; `none` if quotes are characters like others
+    #[arg(long, value_name = "CHARACTER", default_value = "\"", value_parser = parse_quote)]
+    pub quote: Quote,
+    /// The encoding of files that do not say it themselves: utf-8, utf-16, windows-1252 [default: utf-8]
+    #[arg(long, visible_alias = "input-encoding", value_name = "NAME", value_parser = retrograph_ingest::csv::Encoding::parse)]
+    pub encoding: Option<retrograph_ingest::csv::Encoding>,
+    /// Skip the first line of each file after the first of a group, and lines that repeat the header
+    #[arg(long)]
+    pub ignore_data_headers: bool,
+    #[command(flatten)]
+    pub admin: AdminArguments,
+}
+
+/// Flags of `neo4j-admin database import`, each of which may be followed by `=true` or `=false`.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Flags of neo4j-admin")]
+pub struct AdminArguments {
+    /// A backslash and a quote within quotes are a quote
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub legacy_style_quoting: bool,
+    /// Ignore the fields of a line beyond those of the header
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub ignore_extra_columns: bool,
+    /// An empty string is no value
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub ignore_empty_strings: bool,
+    /// Remove the blanks around fields
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub trim_strings: bool,
+    /// Accepted and not needed: a quoted field can always span lines
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub multiline_fields: bool,
+    /// Pass over rejects, of any kind, up to --bad-tolerance or else 1,000
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub skip_duplicate_nodes: bool,
+    /// The same as --skip-duplicate-nodes
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_value = "false", default_missing_value = "true", action = ArgAction::Set)]
+    pub skip_bad_relationships: bool,
+}
+
+/// Tables of nodes and relationships, and what their columns hold.
+#[derive(Debug, Args)]
+pub struct TableArguments {
+    /// A file of nodes, or of relationships with --type
+    pub file: Option<PathBuf>,
+    /// A label of the nodes of FILE. Can be given many times
+    #[arg(long, value_name = "LABEL", requires = "file")]
+    pub label: Vec<String>,
+    /// The type of the relationships of FILE
+    #[arg(
+        long = "type",
+        value_name = "TYPE",
+        requires = "file",
+        conflicts_with = "label"
+    )]
+    pub type_name: Option<String>,
+    /// The column of the ids of nodes; the same as --column NAME:ID
+    #[arg(long, value_name = "NAME")]
+    pub id_column: Vec<String>,
+    /// The column of the nodes at which relationships start
+    #[arg(long, value_name = "NAME")]
+    pub source_column: Vec<String>,
+    /// The column of the nodes at which relationships end
+    #[arg(long, value_name = "NAME")]
+    pub target_column: Vec<String>,
+    /// The type of ids that their column does not name
+    #[arg(long, value_name = "TYPE", value_parser = ["string", "integer"], ignore_case = true)]
+    pub id_type: Option<String>,
+    /// How many title lines stand above the header of a CSV file or a sheet
+    #[arg(long, value_name = "LINES", default_value_t = 0)]
+    pub skip_lines: u64,
     /// Files of nodes with labels that all of them get; names may have * and ?. Can be given many times
     #[arg(long, value_name = "[LABEL:LABEL=]FILE,FILE…",
         value_parser = retrograph_ingest::csv::FileGroup::parse)]
     pub nodes: Vec<retrograph_ingest::csv::FileGroup>,
     /// Files of relationships with their type. Can be given many times
-    #[arg(long, value_name = "[TYPE=]FILE,FILE…", required_unless_present = "nodes",
+    #[arg(long, value_name = "[TYPE=]FILE,FILE…", required_unless_present_any = ["nodes", "file"],
         value_parser = retrograph_ingest::csv::FileGroup::parse)]
     pub relationships: Vec<retrograph_ingest::csv::FileGroup>,
     /// What a column holds, without editing the file: id:ID, from:START_ID, to:END_ID, since:int. Can be
@@ -106,10 +202,6 @@ pub struct CsvArguments {
     /// that a row which breaks a constraint is a reject
     #[arg(long, value_name = "FILE", conflicts_with = "history")]
     pub schema: Option<PathBuf>,
-    /// Between fields: a character, or tab, comma, semicolon, pipe, space [default: what the header
-    /// line has between its columns]
-    #[arg(long, value_name = "CHARACTER", value_parser = parse_byte)]
-    pub delimiter: Option<u8>,
     /// Between the items of a list [default: ;]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_character)]
     pub array_delimiter: Option<char>,
@@ -117,9 +209,6 @@ pub struct CsvArguments {
     /// belong to an item
     #[arg(long, value_name = "MEANING", value_parser = retrograph_ingest::csv::Brackets::parse)]
     pub brackets: Option<retrograph_ingest::csv::Brackets>,
-    /// Around fields that hold a delimiter; `none` if quotes are characters like others
-    #[arg(long, value_name = "CHARACTER", default_value = "\"", value_parser = parse_quote)]
-    pub quote: Quote,
     /// A text that stands for no value, such as NULL or NA. Can be given many times
     #[arg(long, value_name = "TEXT")]
     pub null: Vec<String>,
@@ -130,22 +219,53 @@ pub struct CsvArguments {
     /// anyway
     #[arg(long, value_name = "FORM", value_parser = retrograph_ingest::csv::Pattern::parse)]
     pub date_format: Option<retrograph_ingest::csv::Pattern>,
-    /// The encoding of files that do not say it themselves: utf-8, utf-16, windows-1252 [default: utf-8]
-    #[arg(long, value_name = "NAME", value_parser = retrograph_ingest::csv::Encoding::parse)]
-    pub encoding: Option<retrograph_ingest::csv::Encoding>,
-    /// Skip the first line of each file after the first of a group, and lines that repeat the header
-    #[arg(long)]
-    pub ignore_data_headers: bool,
     #[command(flatten)]
     pub import: ImportArguments,
 }
 
-/// `retrograph import jsonl`
+impl TableArguments {
+    /// Whether any flag says what the file or its columns hold.
+    pub fn describes_columns(&self) -> bool {
+        let lists = [
+            &self.label,
+            &self.id_column,
+            &self.source_column,
+            &self.target_column,
+            &self.columns,
+        ];
+        lists.iter().any(|list| !list.is_empty())
+            || self.type_name.is_some()
+            || self.nodes.len() + self.relationships.len() > 0
+    }
+}
+
+/// `retrograph import xlsx`
 #[derive(Debug, Args)]
-#[command(after_help = "Example: retrograph import jsonl --graph shop export.jsonl")]
-pub struct JsonlArguments {
-    /// The file: one object a line, a list, or an object with nodes and rels
+#[command(
+    after_help = "Example: retrograph import xlsx --graph shop --nodes 'Person=shop.xlsx!People' --id-column id"
+)]
+pub struct XlsxArguments {
+    /// The sheet of workbooks that are not named as book.xlsx!Sheet [default: the only one]
+    #[arg(long, value_name = "NAME")]
+    pub sheet: Option<String>,
+    #[command(flatten)]
+    pub table: TableArguments,
+}
+
+/// `retrograph import graphml`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph import graphml --graph karate karate.graphml --label Member"
+)]
+pub struct GraphmlArguments {
+    /// The file
     pub file: PathBuf,
+    /// A label that all nodes get. Can be given many times
+    #[arg(long, value_name = "LABEL")]
+    pub label: Vec<String>,
+    /// The type of the edges that name none
+    #[arg(long = "type", value_name = "TYPE", default_value = "RELATED")]
+    pub type_name: String,
     #[command(flatten)]
     pub import: ImportArguments,
 }

@@ -3,27 +3,27 @@
 mod at_server;
 mod neo4j;
 mod rejects;
+mod tables;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rejects::Rejects;
+pub(super) use rejects::Rejects;
 use retrograph_daemon::{actor, index_builds};
 use retrograph_engine::Output;
+use retrograph_formats::GraphmlSource;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_ingest::csv::{CsvOptions, CsvSource};
 use retrograph_ingest::git::GitSource;
-use retrograph_ingest::jsonl::JsonLinesSource;
 use retrograph_ingest::{
     JobName, LoadError, LoadOptions, LoadReport, Observer, Progress as Position, Reject, Source,
     SourceError, checksum_of, load, origin_of, other_loads,
 };
 use retrograph_server::{Database, DatabaseError};
 
-use crate::args::{CsvArguments, ImportArguments, ImportSource};
+use crate::args::{ImportArguments, ImportSource};
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::output::{Format, Printer};
@@ -32,49 +32,45 @@ use crate::remote::{Connection, Place};
 use crate::session::open_or_create;
 use crate::{builds, terminal};
 
+/// How many rejects neo4j-admin passes over unless it is told.
+const BAD_TOLERANCE: u64 = 1_000;
+
 /// Opens the source, then loads it.
 pub fn run(place: &Place, source: ImportSource) -> Result<(), Failure> {
     match source {
-        ImportSource::Csv(arguments) => {
-            // The first file of a group may be its header alone; the last is data.
-            let mut groups = arguments.nodes.iter().chain(&arguments.relationships);
-            let file = groups.find_map(|group| group.files.last());
-            let file = file.map_or(Path::new("csv"), |file| file.as_path());
-            let open = || CsvSource::open(csv_options(&arguments));
-            import(place, &open, &arguments.import, file).map(drop)
+        ImportSource::Csv(mut arguments) => {
+            let (admin, import) = (&arguments.admin, &mut arguments.table.import);
+            if admin.skip_duplicate_nodes || admin.skip_bad_relationships {
+                import.rejects_max.get_or_insert(BAD_TOLERANCE);
+            }
+            tables::csv(place, &arguments)
         }
-        ImportSource::Jsonl(arguments) => {
-            let open = || JsonLinesSource::open(&arguments.file);
+        ImportSource::Jsonl(arguments) => tables::json(place, arguments),
+        ImportSource::Parquet(arguments) => tables::parquet(place, &arguments),
+        ImportSource::Xlsx(arguments) => tables::xlsx(place, &arguments),
+        ImportSource::Graphml(arguments) => {
+            let labels = || {
+                arguments
+                    .label
+                    .iter()
+                    .map(|label| label.as_str().into())
+                    .collect()
+            };
+            let open = || {
+                GraphmlSource::open(
+                    &arguments.file,
+                    labels(),
+                    arguments.type_name.as_str().into(),
+                )
+            };
             import(place, &open, &arguments.import, &arguments.file).map(drop)
         }
+        ImportSource::Singer(arguments) => super::adapter::singer(place, &arguments),
         ImportSource::Git(arguments) => {
             let open = || GitSource::open(&arguments.repository, &arguments.revision);
             import(place, &open, &arguments.import, &arguments.repository).map(drop)
         }
         ImportSource::Neo4j(arguments) => neo4j::run(place, arguments),
-    }
-}
-
-fn csv_options(arguments: &CsvArguments) -> CsvOptions {
-    CsvOptions {
-        schema: arguments.schema.clone(),
-        nodes: arguments.nodes.clone(),
-        relationships: arguments.relationships.clone(),
-        delimiter: arguments.delimiter,
-        array_delimiter: arguments.array_delimiter,
-        brackets: arguments.brackets,
-        columns: arguments.columns.clone(),
-        quote: arguments.quote.0,
-        nulls: arguments
-            .null
-            .iter()
-            .map(|text| text.trim().into())
-            .collect(),
-        decimal: arguments.decimal,
-        date_format: arguments.date_format.clone().map(Arc::new),
-        encoding: arguments.encoding,
-        ignore_data_headers: arguments.ignore_data_headers,
-        sort_by_time: arguments.import.history,
     }
 }
 
@@ -128,7 +124,7 @@ fn import_here<S: Source + 'static>(
     options.default_time = arguments.default_time;
     options.create_ends = arguments.create_ends.as_deref().map(Arc::from);
     options.existing = arguments.existing.clone();
-    options.rejects_max = (!arguments.skip_rejects).then_some(arguments.rejects_max);
+    options.rejects_max = (!arguments.skip_rejects).then_some(arguments.rejects_max.unwrap_or(0));
 
     let mut watcher = Watcher {
         progress: Progress::new(&format!("importing {}", source.describe())),
@@ -195,7 +191,7 @@ fn tell(report: &LoadReport, rejects: &Rejects) -> Result<(), Failure> {
 }
 
 /// The graph of a name, made if there is none.
-fn graph(database: &Database, name: &str) -> Result<Arc<Graph>, Failure> {
+pub(super) fn graph(database: &Database, name: &str) -> Result<Arc<Graph>, Failure> {
     match database.graph_to_load(name) {
         Err(DatabaseError::NoSuchGraph { .. }) => Ok(database.create_graph(name)?),
         result => Ok(result?),

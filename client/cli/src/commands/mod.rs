@@ -1,5 +1,6 @@
 //! The subcommands, one module each.
 
+pub mod adapter;
 pub mod audit;
 pub mod backup;
 pub mod cluster;

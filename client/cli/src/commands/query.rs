@@ -15,7 +15,7 @@ use crate::failure::{Failure, Kind};
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
 use crate::session::{Session, open, open_to_look};
-use crate::{evidence, terminal};
+use crate::{evidence, shell, terminal};
 
 /// Runs the statements one after the other, up to the first that fails.
 pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
@@ -44,6 +44,9 @@ pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
             Kind::Usage,
             "a job is one statement, and there are several",
         )),
+        (None, _, _) if arguments.receipt.is_none() && shell::has_commands(&script) => {
+            shell::play(prepared()?, &script, arguments.output)
+        }
         (None, _, _) => converse(&mut *prepared()?, &arguments, &statements, origin),
     }
 }
@@ -64,7 +67,10 @@ pub fn opener(place: &Place, arguments: &QueryArguments) -> Result<Box<Opener<'s
                 true => open_to_look(data)?,
                 false => open(data)?,
             };
-            read_csv_from(&database, arguments.import_dir.as_deref())?;
+            read_csv_from(
+                &database,
+                &crate::settings::of_files(arguments.import_dir.as_deref())?,
+            )?;
             let actor = actor(arguments.actor.as_deref());
             Ok(Box::new(move || {
                 Ok(Box::new(Session::new(Arc::clone(&database), actor.clone())))
@@ -169,15 +175,20 @@ fn without_graph(mut arguments: QueryArguments) -> Result<QueryArguments, Failur
     Ok(arguments)
 }
 
+/// The text of a file of statements, which may be in UTF-16 or compressed.
+pub fn read_script(path: &Path) -> Result<String, Failure> {
+    let mut script = String::new();
+    let read = retrograph_ingest::Input::open(path, None)
+        .and_then(|mut input| input.read_to_string(&mut script));
+    read.map(|_| script)
+        .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))
+}
+
 fn script(arguments: &QueryArguments) -> Result<(String, String), Failure> {
     let unreadable =
         |name: &str, error: std::io::Error| Failure::new(format!("cannot read {name}: {error}"));
     match (&arguments.file, arguments.text.as_deref()) {
-        (Some(path), _) => {
-            let name = path.display().to_string();
-            let script = std::fs::read_to_string(path).map_err(|error| unreadable(&name, error))?;
-            Ok((script, name))
-        }
+        (Some(path), _) => Ok((read_script(path)?, path.display().to_string())),
         (None, Some("-")) => {
             let mut script = String::new();
             std::io::stdin()

@@ -39,13 +39,14 @@ pub fn in_place(error: &Error, statement: &str, origin: Origin<'_>) -> Failure {
     let Error::Server(server) = error else {
         return failure(error);
     };
-    match &server.place {
+    let failure = match &server.place {
         Some(place) => Failure::shown(render(server, place, statement, origin)),
         None => match server.details.get("detail") {
             Some(detail) => Failure::new(format!("{} ({detail})", server.message)),
             None => failure(error),
         },
-    }
+    };
+    failure.with_code(ErrorCode::of_reason(&server.code))
 }
 
 fn render(error: &ServerError, place: &Place, statement: &str, origin: Origin<'_>) -> String {

@@ -143,6 +143,8 @@ pub struct Remote {
     parameters: Parameters,
     timeout: Option<Duration>,
     purpose: String,
+    source: String,
+    activity: String,
     wanted: Wanted,
     is_read_only: bool,
 }
@@ -158,6 +160,8 @@ impl Remote {
             parameters: Parameters::new(),
             timeout: None,
             purpose: String::new(),
+            source: String::new(),
+            activity: String::new(),
             wanted: Wanted::Nothing,
             is_read_only: false,
         })
@@ -202,6 +206,8 @@ impl Remote {
                 let query = query.receipt(self.wanted == Wanted::Receipt);
                 let query = query
                     .promise(self.wanted == Wanted::Promise)
+                    .source(&self.source)
+                    .activity(&self.activity)
                     .purpose(&self.purpose);
                 Asked::Query(Box::new(match self.timeout {
                     Some(timeout) => query.timeout(timeout),
@@ -336,6 +342,10 @@ impl Conversation for Remote {
 
     fn set_purpose(&mut self, purpose: Option<&str>) {
         purpose.unwrap_or_default().clone_into(&mut self.purpose);
+    }
+
+    fn set_provenance(&mut self, source: &str, activity: Option<&str>) {
+        (self.source, self.activity) = (source.to_owned(), activity.unwrap_or_default().to_owned());
     }
 
     fn forbid_changes(&mut self) {

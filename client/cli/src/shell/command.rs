@@ -11,19 +11,24 @@ use crate::past::{self, Point};
 /// The names of all commands, with the colon.
 pub const NAMES: &[&str] = &[
     ":asof",
+    ":auto",
     ":begin",
+    ":clear",
     ":commit",
     ":diff",
     ":exit",
     ":explain",
     ":graphs",
     ":help",
+    ":history",
     ":log",
     ":output",
     ":param",
     ":params",
     ":quit",
     ":rollback",
+    ":schema",
+    ":source",
     ":timing",
     ":use",
 ];
@@ -39,11 +44,16 @@ functions; the arrow keys bring back earlier lines; Ctrl-C stops a query, Ctrl-D
 :use GRAPH               use another graph
 :graphs                  list the graphs
 :param NAME => VALUE     set a parameter to an expression, for example :param id => 'A-1177'
+:param {NAME: VALUE, …}  set several parameters
 :params [clear]          list or forget the parameters
 :begin :commit :rollback run several statements as one transaction
 :log [COUNT]             list the last commits: who changed the graph, when and from which source
 :diff FROM [TO]          list what differs between two versions or instants
 :explain STATEMENT       show how a statement would be run
+:source FILE             run the statements and commands of a file
+:schema                  list the indexes and constraints
+:auto STATEMENT          run the statement; Neo4j needs this before CALL … IN TRANSACTIONS
+:history :clear          list the lines that were typed, clear the screen
 :output table|json|csv   how results are printed
 :timing on|off           say how long each statement took
 :help :quit              show this, end the shell; so do help, quit and exit on a line of their own
@@ -78,8 +88,13 @@ pub enum Command {
         name: String,
         expression: String,
     },
+    /// An expression whose value is a map of parameters.
+    ParameterMap(String),
     Forget,
-    /// A statement that stands for a command.
+    Source(String),
+    History,
+    Clear,
+    /// Statements that stand for a command.
     Run(String),
     Explain(String),
     Transaction(TransactionStep),
@@ -105,7 +120,7 @@ pub fn parse(line: &str) -> Result<Command, String> {
             Err(format!("`{name}` takes no argument"))
         }
     };
-    match name {
+    match name.to_ascii_lowercase().as_str() {
         ":help" => Ok(Command::Help),
         ":quit" | ":exit" => wants_nothing(Command::Quit),
         ":graphs" => wants_nothing(Command::Graphs),
@@ -123,12 +138,18 @@ pub fn parse(line: &str) -> Result<Command, String> {
         ":output" => Format::from_str(rest, true)
             .map(Command::Output)
             .map_err(|_| "say `:output table`, `:output json` or `:output csv`".to_owned()),
-        ":params" => match rest {
-            "" => Ok(Command::Parameters),
-            "clear" => Ok(Command::Forget),
-            _ => Err("say `:params`, `:params clear` or `:param name => value`".to_owned()),
+        ":param" | ":params" => match rest {
+            "" | "list" => Ok(Command::Parameters),
+            "clear" | "{}" => Ok(Command::Forget),
+            map if map.starts_with('{') => Ok(Command::ParameterMap(map.to_owned())),
+            one => parameter(one),
         },
-        ":param" => parameter(rest),
+        ":source" if rest.is_empty() => Err("name a file: `:source movies.cypher`".to_owned()),
+        ":source" => Ok(Command::Source(rest.trim_matches(['\'', '"']).to_owned())),
+        ":schema" => wants_nothing(Command::Run(SCHEMA.to_owned())),
+        ":auto" => Ok(Command::Run(rest.to_owned())),
+        ":history" => wants_nothing(Command::History),
+        ":clear" => wants_nothing(Command::Clear),
         ":log" => match rest {
             "" => Ok(Command::Run(past::log(LOG_COUNT))),
             count => match count.parse() {
@@ -145,6 +166,8 @@ pub fn parse(line: &str) -> Result<Command, String> {
         }),
     }
 }
+
+const SCHEMA: &str = "SHOW INDEXES YIELD name, type, labelsOrTypes, properties, state; SHOW CONSTRAINTS YIELD name, type, labelsOrTypes, properties";
 
 /// How many commits are listed unless the user says so.
 const LOG_COUNT: u64 = 20;
@@ -186,9 +209,17 @@ fn moment(text: &str) -> Result<Moment, String> {
 }
 
 fn parameter(text: &str) -> Result<Command, String> {
-    let (name, expression) = text
+    let arrow = text
         .split_once("=>")
-        .map(|(name, expression)| (name.trim().trim_start_matches('$'), expression.trim()))
+        .filter(|(name, _)| !name.contains(':'));
+    let (name, expression) = arrow
+        .or_else(|| text.split_once(':'))
+        .map(|(name, expression)| {
+            (
+                name.trim().trim_start_matches('$').trim_matches('`'),
+                expression.trim(),
+            )
+        })
         .filter(|(name, expression)| !name.is_empty() && !expression.is_empty())
         .ok_or("say `:param name => expression`, for example `:param id => 'A-1177'`")?;
     Ok(Command::Parameter {

@@ -8,19 +8,21 @@ mod completion;
 mod script;
 
 use std::io::{BufRead, IsTerminal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use command::{Command, TransactionStep};
 use completion::{Assistant, Vocabulary};
 use retrograph_cypher::{Concealed, split_statements};
 use retrograph_daemon::{actor, read_csv_from};
 use retrograph_engine::Output;
+use retrograph_graph::value::Value;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
 use rustyline::{Config, Editor};
+pub use script::has_commands;
 
 use crate::args::ShellArguments;
-use crate::commands::query::print;
+use crate::commands::query::{print, read_script};
 use crate::conversation::{Conversation, Origin, choose};
 use crate::failure::Failure;
 use crate::moment::Moment;
@@ -33,12 +35,18 @@ use crate::terminal;
 const HISTORY_VARIABLE: &str = "RETROGRAPH_HISTORY";
 const HISTORY_FILE: &str = ".retrograph_history";
 
+/// How deeply files of `:source` may be nested.
+const DEPTH_MAX: usize = 16;
+
 /// Runs the shell until its input ends.
 pub fn run(place: &Place, arguments: ShellArguments) -> Result<(), Failure> {
     let conversation: Box<dyn Conversation> = match place {
         Place::Here(data) => {
             let database = open(data)?;
-            read_csv_from(&database, arguments.import_dir.as_deref())?;
+            read_csv_from(
+                &database,
+                &crate::settings::of_files(arguments.import_dir.as_deref())?,
+            )?;
             Box::new(Session::new(database, actor(arguments.actor.as_deref())))
         }
         Place::There(server) => {
@@ -57,14 +65,33 @@ fn converse(mut session: Box<dyn Conversation>, arguments: &ShellArguments) -> R
         session,
         format: arguments.output.with_spreadsheet(arguments.spreadsheet)?,
         has_timing: false,
+        history: Vec::new(),
+        depth: 0,
     };
     let ran = if std::io::stdin().is_terminal() {
         shell.converse()
     } else {
-        shell.play().and_then(|()| shell.refuse_open_transaction())
+        shell
+            .play(std::io::stdin().lock())
+            .and_then(|()| shell.refuse_open_transaction())
     };
     let built = shell.session.finish_builds();
     ran.and(built)
+}
+
+/// Runs the statements and commands of a script, up to the first error.
+pub fn play(session: Box<dyn Conversation>, script: &str, format: Format) -> Result<(), Failure> {
+    let mut shell = Shell {
+        session,
+        format,
+        has_timing: false,
+        history: Vec::new(),
+        depth: 0,
+    };
+    let ran = shell
+        .play(script.as_bytes())
+        .and_then(|()| shell.refuse_open_transaction());
+    ran.and(shell.session.finish_builds())
 }
 
 /// Whether the shell goes on.
@@ -78,6 +105,10 @@ struct Shell {
     session: Box<dyn Conversation>,
     format: Format,
     has_timing: bool,
+    /// What was typed.
+    history: Vec<String>,
+    /// How many files of `:source` are open.
+    depth: usize,
 }
 
 impl Shell {
@@ -114,8 +145,7 @@ impl Shell {
                     Some(command) => self.obey(command),
                     None => {
                         open.push_str(&line);
-                        let is_command = open.trim_start().starts_with(':');
-                        if !is_command && !script::is_complete(&open) {
+                        if !is_whole(&open) {
                             open.push('\n');
                             continue;
                         }
@@ -124,6 +154,7 @@ impl Shell {
                         if !Concealed::of(&text).is_secret() {
                             editor.add_history_entry(&text).map_err(unusable)?;
                         }
+                        self.history = editor.history().iter().cloned().collect();
                         self.take(&text)
                     }
                 },
@@ -154,21 +185,20 @@ impl Shell {
         Ok(())
     }
 
-    /// Reads from a pipe, up to the first error.
-    fn play(&mut self) -> Result<(), Failure> {
+    /// Reads from a pipe or a file, up to the first error.
+    fn play(&mut self, input: impl BufRead) -> Result<(), Failure> {
         let mut waiting = String::new();
         let mut begins = 1;
-        for (number, line) in (1..).zip(std::io::stdin().lock().lines()) {
+        for (number, line) in (1..).zip(input.lines()) {
             let line =
-                line.map_err(|error| Failure::new(format!("cannot read standard input: {error}")))?;
+                line.map_err(|error| Failure::new(format!("cannot read the input: {error}")))?;
             if waiting.trim().is_empty() {
                 waiting.clear();
                 begins = number;
             }
-            let is_command = waiting.is_empty() && line.trim_start().starts_with(':');
-            waiting.push_str(&line);
+            waiting.push_str(line.trim_start_matches('\u{FEFF}'));
             waiting.push('\n');
-            if is_command || script::is_complete(&waiting) {
+            if is_whole(&waiting) {
                 let taken = self.take(&std::mem::take(&mut waiting));
                 if taken.map_err(|failure| failure.of_line(begins))? == Next::End {
                     return Ok(());
@@ -266,8 +296,28 @@ impl Shell {
                     script: &text,
                     name: "command",
                 };
-                self.run(&text, origin)?;
+                split_statements(&text)
+                    .iter()
+                    .try_for_each(|statement| self.run(statement, origin))?;
             }
+            Command::ParameterMap(expression) => {
+                let Value::Map(given) = self.session.evaluate(&expression)? else {
+                    return Err(Failure::new("say `:param {name: value}`"));
+                };
+                self.session.parameters_mut().extend(
+                    given
+                        .iter()
+                        .map(|(name, value)| (name.to_string(), value.clone())),
+                );
+            }
+            Command::Source(path) => self.source(Path::new(&path))?,
+            Command::History => say(&String::from_iter(
+                (1..)
+                    .zip(&self.history)
+                    .map(|(number, text)| format!("{number:>4}  {text}\n")),
+            ))?,
+            Command::Clear if std::io::stdout().is_terminal() => say("\x1b[2J\x1b[H")?,
+            Command::Clear => {}
             Command::Explain(text) => {
                 let text = format!("EXPLAIN {text}");
                 for statement in split_statements(&text) {
@@ -283,6 +333,19 @@ impl Shell {
             Command::Transaction(step) => self.transact(step)?,
         }
         Ok(Next::Line)
+    }
+
+    fn source(&mut self, path: &Path) -> Result<(), Failure> {
+        if self.depth == DEPTH_MAX {
+            return Err(Failure::new(format!(
+                "files of `:source` are nested more than {DEPTH_MAX} deep"
+            )));
+        }
+        let script = read_script(path)?;
+        self.depth += 1;
+        let played = self.play(script.as_bytes());
+        self.depth -= 1;
+        played
     }
 
     /// Uses another graph, in its present: a moment is one of the graph that it was named for.
@@ -324,6 +387,15 @@ impl Shell {
             printer.print(&[name, Output::Value(value.clone())]);
         }
         Ok(printer.finish()?)
+    }
+}
+
+/// Whether some lines are a whole command or statement.
+fn is_whole(text: &str) -> bool {
+    if text.trim_start().starts_with(':') {
+        script::is_whole_command(text)
+    } else {
+        script::is_complete(text)
     }
 }
 

@@ -11,6 +11,29 @@ pub fn is_complete(text: &str) -> bool {
     split_statements(&continued).len() > split_statements(text).len()
 }
 
+/// Whether a text that begins with a command is all of it. `:auto` ends like a statement, and a map of parameters with its brace.
+pub fn is_whole_command(text: &str) -> bool {
+    let (name, rest) = text
+        .trim_start()
+        .split_once(char::is_whitespace)
+        .unwrap_or((text, ""));
+    match name.trim().to_ascii_lowercase().as_str() {
+        ":auto" => is_complete(rest),
+        ":param" | ":params" => {
+            let bare = retrograph_cypher::redact(rest);
+            bare.matches('{').count() <= bare.matches('}').count()
+        }
+        _ => true,
+    }
+}
+
+/// Whether a script has a command among its statements.
+pub fn has_commands(script: &str) -> bool {
+    split_statements(script)
+        .iter()
+        .any(|statement| retrograph_cypher::redact(statement).starts_with(':'))
+}
+
 #[cfg(test)]
 mod tests {
     use super::is_complete;

@@ -83,3 +83,48 @@ fn all_members_know_when_imported_relationships_hold() {
         }
     }
 }
+
+#[test]
+fn an_adapter_runs_at_a_follower_with_its_rejects_its_job_and_its_licence() {
+    let cluster = Cluster::of_three();
+    let follower = (cluster.leader(0) + 1) % 3;
+    let local = &cluster.members[follower].retrograph;
+    let sample = "{\"id\": 1, \"since\": \"2020-01-01\"}\n{\"id\": 2, \"since\": \"2021-01-01\"}\n";
+    local
+        .run(&[
+            "adapter",
+            "init",
+            "firms",
+            "--from",
+            &local.file("firms.jsonl", sample),
+        ])
+        .success();
+    let input = local.file(
+        "all.jsonl",
+        &format!("{sample}{{\"id\": 3, \"since\": \"never\"}}\n"),
+    );
+    let run = || {
+        cluster.run(
+            follower,
+            &[
+                "adapter",
+                "run",
+                "firms",
+                "--from",
+                &input,
+                "--graph",
+                "neo4j",
+                "--skip-rejects",
+            ],
+        )
+    };
+    assert!(run().err.contains("3 records, 1 reject"));
+    let again = run();
+    assert!(again.err.contains("nothing has changed"), "{again:?}");
+    let asked = "CALL graph.commits() YIELD source, activity WHERE source ENDS WITH 'all.jsonl' AND activity STARTS WITH 'licence' \
+        RETURN DISTINCT COUNT { (:Firms) } AS firms, COUNT { CALL graph.jobs() YIELD kind, state WHERE kind = 'adapter' AND state = 'complete' RETURN 1 } AS jobs";
+    assert_eq!(
+        cluster.query(follower, asked).success(),
+        "firms,jobs\n2,2\n"
+    );
+}

@@ -150,6 +150,9 @@ impl Evaluator<'_> {
             later: None,
             caller: &Caller::default(),
             made: Vec::new(),
+            statement: None,
+            memory: Default::default(),
+            files: None,
         };
         Ok(match (function.body)(&mut context, arguments) {
             Ok(value) => value,

@@ -10,7 +10,8 @@ use super::projection::Column;
 use super::{Binder, Bound, Steps};
 use crate::base::needs::Effect;
 use crate::functions::Procedure;
-use crate::functions::apoc::running;
+use crate::functions::apoc::{files, running};
+use crate::functions::procedures::nearest_alternative;
 use crate::plan::{Expression, Operator};
 
 impl Binder<'_> {
@@ -34,13 +35,17 @@ impl Binder<'_> {
         let name = call.name.to_string();
         let Some(procedure) = self.procedures.get(&name).cloned() else {
             let all = self.procedures.all();
-            return Err(Diagnostic::error(
+            let missing = Diagnostic::error(
                 Detail::ProcedureNotFound,
                 call.name.span,
                 format!("there is no procedure `{name}`"),
-            )
-            .suggest(&name, all.iter().map(|procedure| procedure.name.as_str())));
+            );
+            return Err(match nearest_alternative(&name) {
+                Some(other) => missing.help(format!("the nearest alternative is {other}")),
+                None => missing.suggest(&name, all.iter().map(|procedure| procedure.name.as_str())),
+            });
         };
+        self.reads_csv |= files::reads_files(&name);
         self.mixes_views = true;
         match running::may(&name) {
             running::May::Read => {}

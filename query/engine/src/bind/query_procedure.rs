@@ -15,7 +15,7 @@ use super::scope::{Scope, Variable};
 use super::{Binder, Bound, Steps, Typed};
 use crate::base::types::Type;
 use crate::functions::Procedure;
-use crate::functions::apoc::{running, written};
+use crate::functions::apoc::written;
 use crate::plan::expression::SubqueryResult;
 use crate::plan::{Expression, Operator};
 
@@ -182,15 +182,19 @@ impl Binder<'_> {
     }
 
     /// A function that gives the first column of a query, or only its first value.
-    pub(super) fn first_column(&mut self, arguments: Vec<Expression>, only_first: bool) -> Typed {
-        self.called
-            .push(Arc::clone(&running::FIRST_COLUMN_PROCEDURE));
+    pub(super) fn first_column(
+        &mut self,
+        procedure: &Arc<Procedure>,
+        arguments: Vec<Expression>,
+        only_first: bool,
+    ) -> Typed {
+        self.called.push(Arc::clone(procedure));
         self.mixes_views = true;
         let slot = self.slot(" value");
         let mut steps = Steps::new(Operator::Argument, 1.0);
         steps.push(
             Operator::CallProcedure {
-                procedure: Arc::clone(&running::FIRST_COLUMN_PROCEDURE),
+                procedure: Arc::clone(procedure),
                 arguments,
                 yields: vec![(0, slot)],
                 is_void: false,

@@ -13,6 +13,7 @@ pub(crate) mod apoc;
 pub(crate) mod boxes;
 mod conversion;
 pub mod exact_sum;
+mod gds;
 pub mod graph;
 pub mod internal;
 mod interval;
@@ -38,15 +39,17 @@ pub(crate) mod vector;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use algorithms::Guard;
 pub use past::{CHANGE, compare, instant_named, version_named};
 pub use procedures::Procedures;
 pub use registry::{AggregateFunction, aggregate, aggregates, all, scalar};
-use retrograph_admission::CancelToken;
+use retrograph_admission::{CancelToken, Reservation};
 use retrograph_graph::GraphRead;
-use retrograph_graph::value::{Value, ViewNumber};
+use retrograph_graph::value::{Map, Value, ViewNumber};
 pub use spatial::point_of;
 pub use temporal::instant_utc;
 
+use crate::base::csv::CsvSource;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::host_info::Caller;
 use crate::base::needs::Needs;
@@ -87,6 +90,30 @@ pub struct CallContext<'a> {
     pub caller: &'a Caller,
     /// Views of graphs that were made for the answer; see [`CallContext::show_elements_of`].
     pub made: Vec<GraphRead>,
+    /// A query and its variables, which runs in the caller's transaction before the rows of `later` are drawn. Only a procedure
+    /// whose name ends with `.write` may have one.
+    pub statement: Option<(String, Map)>,
+    /// The memory of the query.
+    pub memory: Memory<'a>,
+    /// The files that queries may read.
+    pub files: Option<&'a dyn CsvSource>,
+}
+
+/// How much memory a query has, and how a procedure holds memory that outlives the query.
+pub struct Memory<'a> {
+    /// The limit of one query.
+    pub bytes_max: usize,
+    /// Gives an empty reservation of the caller's memory.
+    pub reserve: &'a dyn Fn() -> Reservation,
+}
+
+impl Default for Memory<'_> {
+    fn default() -> Self {
+        Self {
+            bytes_max: usize::MAX,
+            reserve: &Reservation::default,
+        }
+    }
 }
 
 /// Calls what waits; fails if the query may not go on afterwards.

@@ -51,6 +51,7 @@ static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
     for functions in [
         apoc::functions(),
         conversion::functions(),
+        super::gds::functions(),
         graph::functions(),
         interval::functions(),
         lists::functions(),

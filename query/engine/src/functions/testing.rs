@@ -50,6 +50,9 @@ pub(crate) fn with_context<T>(read: &GraphRead, body: impl FnOnce(&mut CallConte
         later: None,
         caller: &crate::base::host_info::Caller::default(),
         made: Vec::new(),
+        statement: None,
+        memory: Default::default(),
+        files: None,
     })
 }
 

@@ -14,7 +14,7 @@ pub(super) fn format_of(head: &[u8], has_header: bool) -> Option<&'static str> {
     }
     let opens_block = head.lines().next()?.trim_end().ends_with('{');
     Some(if begins(&["<"]) && tight.contains("<graphml") {
-        "it is GraphML, which is not read; save nodes and relationships as CSV"
+        "it is GraphML; use `import graphml`"
     } else if begins(&["<"]) && tight.contains("<gexf") {
         "it is GEXF, which is not read; save nodes and relationships as CSV"
     } else if begins(&["<!doctypehtml", "<html", "<head>"]) {
@@ -52,8 +52,8 @@ pub(super) fn dialect_of(columns: &[&str]) -> Option<&'static str> {
         .all(has)
     {
         return Some(
-            "this is what apoc.export.csv writes, with nodes and relationships in one table; export \
-             with apoc.export.json.all and use `import jsonl`",
+            "this is what apoc.export.csv writes, with nodes and relationships in one table; name it \
+             alone, as in `import csv FILE`, with its columns in APOC's order",
         );
     }
     (has("~id") && (has("~label") || has("~from"))).then_some(

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use retrograph_graph::value::temporal::Zone;
 
-use super::Brackets;
+use super::{Brackets, CsvOptions};
 use crate::reading::pattern::Pattern;
 use crate::reading::time::Custom;
 
@@ -112,7 +112,7 @@ impl Column {
         }
     }
 
-    fn parse(word: &str) -> Option<Self> {
+    pub(super) fn parse(word: &str) -> Option<Self> {
         let (name, is_list) = match word.strip_suffix("[]") {
             Some(name) => (name, true),
             None => (word, false),
@@ -285,7 +285,8 @@ impl Header {
                     index: 0,
                     message: format!(
                         "no column says where a relationship {verb} (`{missing}`). Name the columns that hold \
-                         the ids of its nodes, as in --column from:START_ID --column to:END_ID, or write \
+                         the ids of its nodes, with --source-column and --target-column or as in \
+                         --column from:START_ID --column to:END_ID, or write \
                          :START_ID and :END_ID in the header"
                     ),
                 });
@@ -314,7 +315,7 @@ fn is_misplaced(kind: FileKind, field: &Field) -> bool {
 }
 
 /// What `--column` says of the column with this text, in a file of this kind.
-pub(super) fn told<'c>(text: &str, columns: &'c [String], kind: FileKind) -> Option<&'c str> {
+pub(crate) fn told<'c>(text: &str, columns: &'c [String], kind: FileKind) -> Option<&'c str> {
     columns.iter().map(String::as_str).find(|told| {
         let rest = told.strip_prefix(text.trim());
         rest.is_some_and(|rest| rest.starts_with(':'))
@@ -354,10 +355,23 @@ fn ids_of(fields: &[Field]) -> Vec<(Arc<str>, Vec<usize>)> {
 }
 
 impl Header {
-    /// Gives columns of dates that name no form of their own this one.
-    pub(crate) fn set_date_format(&mut self, format: Option<&Arc<Pattern>>) {
+    /// Applies what the options say about columns that do not say it themselves: the form of dates, and the type of ids.
+    pub(crate) fn apply(&mut self, options: &CsvOptions) {
+        let format = options.date_format.as_ref();
         self.times[1].format = format.cloned();
         for field in &mut self.fields {
+            if options.has_integer_ids
+                && let Field::Id {
+                    property,
+                    is_integer,
+                    ..
+                } = field
+            {
+                *is_integer = true;
+                if let Some((_, column)) = property {
+                    column.column_type = ColumnType::Integer;
+                }
+            }
             if let Field::Property { column, .. }
             | Field::Id {
                 property: Some((_, column)),

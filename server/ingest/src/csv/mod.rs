@@ -6,15 +6,15 @@
 mod brackets;
 mod delimiter;
 mod foreign;
-mod header;
-mod names;
-mod opening;
+pub(crate) mod header;
+pub(crate) mod names;
+pub(crate) mod opening;
 mod options;
 mod plain_lines;
 pub(crate) mod reader;
 mod rewind;
-mod row;
-mod schema;
+pub(crate) mod row;
+pub(crate) mod schema;
 mod titles;
 mod value;
 
@@ -40,6 +40,7 @@ pub use brackets::Brackets;
 pub(crate) use brackets::{in_brackets, is_list_of_labels};
 pub(crate) use header::names_property;
 pub use options::{CsvOptions, FileGroup};
+pub use value::parse_text;
 
 /// CSV files as a source.
 pub struct CsvSource {
@@ -219,6 +220,7 @@ impl CsvSource {
                     let names = || Names::new(&self.file_name, &group.names, header, events);
                     let row = Row {
                         record: &self.record,
+                        cells: &[],
                         header,
                         names: self.names.get_or_insert_with(names),
                         options: &self.options,
@@ -264,7 +266,7 @@ fn size_of(path: &Path) -> Result<u64, SourceError> {
         path: path.to_owned(),
         source,
     };
-    let data = std::fs::metadata(path).map_err(read_error)?;
+    let data = std::fs::metadata(crate::archive::split(path).0).map_err(read_error)?;
     if !data.is_file() {
         return Err(read_error(std::io::Error::new(
             std::io::ErrorKind::InvalidInput,

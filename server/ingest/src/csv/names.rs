@@ -6,7 +6,7 @@ use super::header::{Field, Header};
 use crate::events::{Events, Name, Numbering};
 
 /// See the module.
-pub(super) struct Names {
+pub(crate) struct Names {
     numbering: Numbering,
     pub file: Name,
     /// The labels or the type of the whole file.

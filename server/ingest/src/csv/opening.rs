@@ -16,11 +16,14 @@ use crate::source::{Place, SourceError};
 impl CsvSource {
     /// Reads the beginning of every file, so that nothing is loaded if a header is wrong.
     pub(super) fn check_headers(&mut self) -> Result<(), SourceError> {
-        let mut used = HashSet::new();
+        let (mut used, mut first) = (HashSet::new(), String::new());
         for group in 0..self.groups.len() {
             (self.group, self.file) = (group, 0);
             self.delimiter = self.options.delimiter;
             self.open_file()?;
+            if group == 0 {
+                first = Vec::from_iter(self.record.fields().take(30)).join(", ");
+            }
             let kind = self.groups[group].0;
             let columns = self.record.fields();
             let columns = columns.filter_map(|text| told(text, &self.options.columns, kind));
@@ -31,10 +34,10 @@ impl CsvSource {
         if let Some(told) = self.options.columns.iter().find(|it| !used.contains(*it)) {
             return Err(SourceError::Command {
                 command: format!("--column {told}"),
-                message:
-                    "no file has such a column; write its name, a colon and what it holds, as \
-                          in from:START_ID"
-                        .to_owned(),
+                message: format!(
+                    "no file has such a column; write its name, a colon and what it holds, as in from:START_ID. The first \
+                     file has {first}; --skip-lines passes over title lines"
+                ),
             });
         }
         self.group = 0;
@@ -93,20 +96,14 @@ impl CsvSource {
         let (kind, group) = &self.groups[self.group];
         let (path, has_header) = (&group.files[self.file], self.file == 0);
         self.file_name = path.display().to_string().into();
-        let open = |delimiter| open(path, &self.options, delimiter, has_header);
-        let mut reader = open(self.delimiter.unwrap_or(b','))?;
+        let mut reader;
         if has_header {
-            let mut outcome = read_first(&mut reader, &mut self.record).map_err(unread(path))?;
-            if self.delimiter.is_none() && !reader.is_delimiter_named() && outcome != Outcome::End {
-                let guessed = self.guess_delimiter(path)?;
-                if guessed != reader.delimiter() {
-                    reader = open(guessed)?;
-                    outcome = read_first(&mut reader, &mut self.record).map_err(unread(path))?;
-                }
-            }
+            let outcome;
+            (reader, outcome) =
+                open_with_header(path, &self.options, self.delimiter, &mut self.record)?;
             self.delimiter = Some(reader.delimiter());
             let mut header = self.read_header(outcome, *kind)?;
-            header.set_date_format(self.options.date_format.as_ref());
+            header.apply(&self.options);
             header.text = self.record.source().into_owned();
             header.is_spaced = self.record.is_spaced();
             for (space, columns) in &header.ids {
@@ -118,8 +115,11 @@ impl CsvSource {
             self.has_stated |= header.has_stated();
             self.header = Some(header);
             self.titles = Some(Titles::of(&self.record));
-        } else if self.options.ignore_data_headers {
-            read_first(&mut reader, &mut self.record).map_err(unread(path))?;
+        } else {
+            reader = open(path, &self.options, self.delimiter.unwrap_or(b','), false)?;
+            if self.options.ignore_data_headers {
+                read_first(&mut reader, &mut self.record).map_err(unread(path))?;
+            }
         }
         self.row_number = 0;
         self.names = None;
@@ -127,26 +127,18 @@ impl CsvSource {
         Ok(())
     }
 
-    /// What stands between the columns of the file whose first line has just been read.
-    fn guess_delimiter(&self, path: &Path) -> Result<u8, SourceError> {
-        let source = self.record.source();
-        let line = source.split(['\n', '\r']).next().unwrap_or_default();
-        let mut candidates = Candidate::all_in(line, self.options.quote);
-        if candidates.len() > 1 {
-            for candidate in &mut candidates {
-                let reader = open(path, &self.options, candidate.delimiter, true)?;
-                candidate.fitting_rows = fitting_rows(reader).map_err(unread(path))?;
-            }
-        }
-        delimiter::choose(candidates, line)
-            .map_err(|message| wrong(&self.file_name, (self.record.line, 1), message))
-    }
-
     fn read_header(&self, outcome: Outcome, kind: FileKind) -> Result<Header, SourceError> {
         let (record, file) = (&self.record, &self.file_name);
         match outcome {
             Outcome::Record => {}
             Outcome::Malformed(bad) => return Err(wrong(file, (bad.line, bad.column), bad.reason)),
+            Outcome::End if self.options.skip_lines > 0 => {
+                return Err(wrong(
+                    file,
+                    (1, 1),
+                    "no header follows the lines of --skip-lines".to_owned(),
+                ));
+            }
             Outcome::End => {
                 let message = "the file is empty; it needs a header line".to_owned();
                 return Err(wrong(file, (1, 1), message));
@@ -173,6 +165,45 @@ impl CsvSource {
     }
 }
 
+/// Opens a file, and reads its header into `record`. Without a `delimiter`, the header shows which it has.
+pub(crate) fn open_with_header(
+    path: &Path,
+    options: &CsvOptions,
+    delimiter: Option<u8>,
+    record: &mut Record,
+) -> Result<(Reader<Input>, Outcome), SourceError> {
+    let mut reader = open(path, options, delimiter.unwrap_or(b','), true)?;
+    let mut outcome = read_first(&mut reader, record).map_err(unread(path))?;
+    if delimiter.is_none() && !reader.is_delimiter_named() && outcome != Outcome::End {
+        let guessed = guess_delimiter(path, options, record)?;
+        if guessed != reader.delimiter() {
+            reader = open(path, options, guessed, true)?;
+            outcome = read_first(&mut reader, record).map_err(unread(path))?;
+        }
+    }
+    Ok((reader, outcome))
+}
+
+/// What stands between the columns of a file with this header.
+fn guess_delimiter(path: &Path, options: &CsvOptions, header: &Record) -> Result<u8, SourceError> {
+    let source = header.source();
+    let line = source.split(['\n', '\r']).next().unwrap_or_default();
+    let mut candidates = Candidate::all_in(line, options.quote);
+    if candidates.len() > 1 {
+        for candidate in &mut candidates {
+            let reader = open(path, options, candidate.delimiter, true)?;
+            candidate.fitting_rows = fitting_rows(reader).map_err(unread(path))?;
+        }
+    }
+    delimiter::choose(candidates, line).map_err(|message| {
+        wrong(
+            &path.display().to_string().into(),
+            (header.line, 1),
+            message,
+        )
+    })
+}
+
 /// Opens a file, unless it is text of another format.
 fn open(
     path: &Path,
@@ -187,12 +218,21 @@ fn open(
             io::ErrorKind::InvalidData,
             format,
         ))),
-        None => Ok(Reader::new(input, delimiter, options.quote)),
+        None => {
+            let mut reader = Reader::new(input, delimiter, options.quote)
+                .with_backslash_escapes(options.has_backslash_escapes);
+            if has_header || options.ignore_data_headers {
+                reader
+                    .skip_lines(options.skip_lines)
+                    .map_err(unread(path))?;
+            }
+            Ok(reader)
+        }
     }
 }
 
 /// The first record that holds something.
-fn read_first(reader: &mut Reader<Input>, record: &mut Record) -> io::Result<Outcome> {
+pub(crate) fn read_first(reader: &mut Reader<Input>, record: &mut Record) -> io::Result<Outcome> {
     loop {
         match reader.read(record)? {
             Outcome::Record if record.is_blank() => {}

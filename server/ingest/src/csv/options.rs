@@ -72,6 +72,18 @@ pub struct CsvOptions {
     /// Files after the first of a group begin with a header line of their own, to be skipped, as are lines
     /// that repeat the header. A first line that is the same as the header is skipped anyway.
     pub ignore_data_headers: bool,
+    /// How many lines stand above the header of each file that has one.
+    pub skip_lines: u64,
+    /// Whether ids are integers where their column does not say so.
+    pub has_integer_ids: bool,
+    /// Whether `\"` within quotes is a quote, and `\\` a backslash.
+    pub has_backslash_escapes: bool,
+    /// Whether fields beyond those of the header are ignored.
+    pub ignores_extra_columns: bool,
+    /// Whether an empty string is no value.
+    pub ignores_empty_strings: bool,
+    /// Whether the blanks around fields are removed.
+    pub trims_strings: bool,
     /// Rows are yielded in the order of their times.
     pub sort_by_time: bool,
 }
@@ -92,6 +104,12 @@ impl Default for CsvOptions {
             date_format: None,
             encoding: None,
             ignore_data_headers: false,
+            skip_lines: 0,
+            has_integer_ids: false,
+            has_backslash_escapes: false,
+            ignores_extra_columns: false,
+            ignores_empty_strings: false,
+            trims_strings: false,
             sort_by_time: false,
         }
     }
@@ -99,7 +117,7 @@ impl Default for CsvOptions {
 
 impl CsvOptions {
     /// What stands between the items of a list.
-    pub(super) fn item_delimiter(&self) -> char {
+    pub(crate) fn item_delimiter(&self) -> char {
         self.array_delimiter.unwrap_or(';')
     }
 }

@@ -40,6 +40,28 @@ struct Field {
 }
 
 impl Record {
+    /// Empties it, for a row of a table that is no text.
+    pub(crate) fn begin(&mut self, line: u64) {
+        self.text.clear();
+        self.fields.clear();
+        (self.line, self.is_verbatim) = (line, true);
+    }
+
+    /// Adds a field to such a row.
+    #[inline]
+    pub(crate) fn push_field(&mut self, is_quoted: bool, write: impl FnOnce(&mut String)) {
+        if !self.fields.is_empty() {
+            self.text.push(',');
+        }
+        let start = self.text.len();
+        write(&mut self.text);
+        self.fields.push(Field {
+            text: start..self.text.len(),
+            is_quoted,
+            start: (self.line, 0, start),
+        });
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.fields.len()
     }
@@ -162,6 +184,7 @@ pub(crate) struct Reader<R> {
     is_delimiter_named: bool,
     /// None if quotes are characters like others.
     quote: Option<u8>,
+    has_backslash_escapes: bool,
     line: u64,
     record_bytes_max: usize,
 }
@@ -184,9 +207,24 @@ impl<R: BufRead> Reader<R> {
             delimiter,
             is_delimiter_named: false,
             quote,
+            has_backslash_escapes: false,
             line: 0,
             record_bytes_max: RECORD_BYTES_MAX,
         }
+    }
+
+    /// Says whether a backslash within quotes makes the quote or the backslash after it a character like others.
+    pub(crate) fn with_backslash_escapes(self, has_backslash_escapes: bool) -> Self {
+        Self {
+            has_backslash_escapes,
+            ..self
+        }
+    }
+
+    /// Passes over lines, whatever they hold.
+    pub(crate) fn skip_lines(&mut self, count: u64) -> io::Result<()> {
+        while self.line < count && self.read_line(&mut Vec::new())? != LineRead::End {}
+        Ok(())
     }
 
     /// What is read from.
@@ -398,7 +436,23 @@ impl<R: BufRead> Reader<R> {
         let quote = record.raw[*at];
         *at += 1;
         loop {
-            match memchr::memchr(quote, &record.raw[*at..]) {
+            let escape = if self.has_backslash_escapes {
+                b'\\'
+            } else {
+                quote
+            };
+            match memchr::memchr2(quote, escape, &record.raw[*at..]) {
+                Some(length) if record.raw[*at + length] != quote => {
+                    record.push_text(*at..*at + length, self.line, *line_start);
+                    *at += length + 1;
+                    let escaped = record
+                        .raw
+                        .get(*at)
+                        .copied()
+                        .filter(|next| [quote, escape].contains(next));
+                    record.text.push(char::from(escaped.unwrap_or(escape)));
+                    *at += usize::from(escaped.is_some());
+                }
                 Some(length) => {
                     record.push_text(*at..*at + length, self.line, *line_start);
                     *at += length + 1;

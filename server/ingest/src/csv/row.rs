@@ -20,14 +20,16 @@ use crate::source::{Place, Reject};
 const NULL: &str = "\\N";
 
 /// A record with what is needed to make a change of it.
-pub(super) struct Row<'a> {
-    pub(super) record: &'a Record,
-    pub(super) header: &'a Header,
-    pub(super) names: &'a Names,
-    pub(super) options: &'a CsvOptions,
-    pub(super) delimiter: u8,
-    pub(super) file: &'a Arc<str>,
-    pub(super) is_all_quoted: OnceCell<bool>,
+pub(crate) struct Row<'a> {
+    pub(crate) record: &'a Record,
+    /// If the row is of a table with types: its values, which count in place of the fields unless they are null.
+    pub(crate) cells: &'a [Value],
+    pub(crate) header: &'a Header,
+    pub(crate) names: &'a Names,
+    pub(crate) options: &'a CsvOptions,
+    pub(crate) delimiter: u8,
+    pub(crate) file: &'a Arc<str>,
+    pub(crate) is_all_quoted: OnceCell<bool>,
 }
 
 /// Which field is wrong, and why.
@@ -36,10 +38,13 @@ type Wrong = (usize, String);
 impl Row<'_> {
     /// Appends the change, or the reject that the row is. `row_number` is that of the row before, in files
     /// whose first column numbers them.
-    pub(super) fn append(&self, kind: FileKind, row_number: &mut u64, events: &mut Events) {
+    pub(crate) fn append(&self, kind: FileKind, row_number: &mut u64, events: &mut Events) {
         if let Err((index, reason)) = self.append_item(kind, row_number, events) {
             let last = self.record.len().saturating_sub(1);
-            let (line, column) = self.record.place(index.min(last));
+            let (line, column) = match self.cells {
+                [] => self.record.place(index.min(last)),
+                _ => (self.record.line, index as u64 + 1),
+            };
             events.push_reject(Reject {
                 place: Place {
                     file: self.file.clone(),
@@ -47,9 +52,26 @@ impl Row<'_> {
                     column,
                 },
                 reason,
-                text: self.record.source().into_owned(),
+                text: self.whole_text(),
             });
         }
+    }
+
+    /// The row as it was read, or the values of its cells between commas.
+    fn whole_text(&self) -> String {
+        if self.cells.is_empty() {
+            return self.record.source().into_owned();
+        }
+        let texts = self
+            .record
+            .fields()
+            .zip(self.cells)
+            .map(|(field, cell)| match (field, cell) {
+                ("", Value::Null) => String::new(),
+                ("", cell) => cell.to_string(),
+                (field, _) => field.to_owned(),
+            });
+        Vec::from_iter(texts).join(",")
     }
 
     fn append_item(
@@ -74,6 +96,17 @@ impl Row<'_> {
                     .map(SystemTime)
                     .map_err(wrong)
             };
+            let cell = self
+                .cells
+                .get(index)
+                .filter(|cell| !cell.is_null() && !matches!(cell, Value::String(_)));
+            if let (Some(cell), Some(name)) = (cell, *key) {
+                if !cell.is_storable() {
+                    return Err(wrong(format!("a property cannot hold {cell}")));
+                }
+                events.push_property(name, cell.clone());
+                continue;
+            }
             match field {
                 Field::Ignore => {}
                 Field::Nameless => self.check_nameless(index, row_number).map_err(wrong)?,
@@ -88,6 +121,7 @@ impl Row<'_> {
                 Field::End { .. } => _ = required("end id")?,
                 Field::Labels | Field::Property { .. } if is_null => {}
                 Field::Labels => labels = Some(self.labels(text).map_err(wrong)?),
+                Field::RelationshipType if text.is_empty() && !self.names.of_group.is_empty() => {}
                 Field::RelationshipType => {
                     type_name = Some(events.name_of(required("relationship type")?));
                 }
@@ -196,7 +230,10 @@ impl Row<'_> {
     fn check_count(&self) -> Result<(), Wrong> {
         let (count, columns) = (self.record.len(), self.header.fields.len());
         let is_empty = |index| self.record.field(index).is_empty() && !self.record.is_quoted(index);
-        if count == columns || (count > columns && (columns..count).all(is_empty)) {
+        if count == columns
+            || (count > columns
+                && (self.options.ignores_extra_columns || (columns..count).all(is_empty)))
+        {
             return Ok(());
         }
         let mut reason = format!("{count} columns, the header has {columns}");
@@ -222,6 +259,7 @@ impl Row<'_> {
     fn text(&self, index: usize) -> &str {
         let text = self.record.field(index);
         match self.header.is_spaced && !self.record.is_quoted(index) {
+            _ if self.options.trims_strings => text.trim(),
             true => text.trim_start_matches(' '),
             false => text,
         }
@@ -258,6 +296,7 @@ impl Row<'_> {
     fn value(&self, index: usize, text: &str, column: &Column) -> Result<Option<Value>, String> {
         let is_text = column.column_type == ColumnType::String;
         let is_absent = match text.is_empty() {
+            true if self.options.ignores_empty_strings => true,
             true if column.is_list => {
                 !self.record.is_quoted(index)
                     || *self

@@ -14,7 +14,7 @@ use crate::source::{Event, Item, Place};
 const BYTES_MAX: u64 = 16 << 20;
 
 /// An event for each statement. Whether it makes a constraint or an index is seen when it is loaded.
-pub(super) fn read(path: &Path, encoding: Option<Encoding>) -> io::Result<Vec<Event>> {
+pub(crate) fn read(path: &Path, encoding: Option<Encoding>) -> io::Result<Vec<Event>> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidData, reason);
     let mut bytes = Vec::new();
     let mut input = Input::open(path, encoding)?.take(BYTES_MAX + 1);

@@ -49,6 +49,19 @@ pub(crate) fn parse(
     value.map_err(|hint| refusal(column.column_type, text, hint))
 }
 
+/// The value of a text, for a type that a header can name, such as `long` or `date`.
+///
+/// # Errors
+/// There is no such type, or the text is not of it.
+pub fn parse_text(type_name: &str, text: &str) -> Result<Value, String> {
+    let column = Column::parse(type_name).filter(|column| !column.is_list);
+    parse(
+        &column.ok_or_else(|| format!("`{type_name}` is no type"))?,
+        text,
+        None,
+    )
+}
+
 fn refusal(column_type: ColumnType, text: &str, hint: Unreadable) -> String {
     let plain = format!("`{text}` is not {}", column_type.example());
     let is_null = USUAL_NULLS

@@ -11,7 +11,7 @@ use crate::json;
 use crate::reading::time::{Custom, date_time, microseconds};
 use crate::source::Stated;
 
-const KEYS: &[&str] = &[
+pub(crate) const KEYS: &[&str] = &[
     "type",
     "id",
     "space",

@@ -15,8 +15,10 @@
 //! `rels`; see [`pieces`].
 
 mod change;
-mod pieces;
+pub(crate) mod pieces;
 mod tree;
+
+pub(crate) use change::KEYS;
 
 use std::io::BufRead;
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use crate::lines;
 
 /// Where in the text the reader stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(crate) enum Form {
     /// Objects one behind the other.
     Sequence,
     /// Before a list.
@@ -31,7 +31,7 @@ pub(super) enum Form {
 }
 
 /// Which of these forms a text has, as far as its beginning shows; none if it is one object a line.
-pub(super) fn form_of(head: &[u8]) -> Option<Form> {
+pub(crate) fn form_of(head: &[u8]) -> Option<Form> {
     let head = head.trim_ascii_start();
     if head.first() == Some(&b'[') {
         return Some(Form::List);
@@ -59,7 +59,7 @@ const SECTIONS: [(&str, &str); 3] = [
 ];
 
 /// Cuts the objects out.
-pub(super) struct Pieces<R> {
+pub(crate) struct Pieces<R> {
     input: R,
     line: u64,
     form: Form,
@@ -70,7 +70,7 @@ pub(super) struct Pieces<R> {
 type Trouble = String;
 
 impl<R: BufRead> Pieces<R> {
-    pub(super) fn new(input: R, form: Form) -> Self {
+    pub(crate) fn new(input: R, form: Form) -> Self {
         Self {
             input,
             line: 1,
@@ -79,17 +79,17 @@ impl<R: BufRead> Pieces<R> {
         }
     }
 
-    pub(super) fn input(&self) -> &R {
+    pub(crate) fn input(&self) -> &R {
         &self.input
     }
 
-    pub(super) fn line(&self) -> u64 {
+    pub(crate) fn line(&self) -> u64 {
         self.line
     }
 
     /// Reads the next object into `buffer`, and its type if its list has one; none at the end.
     #[allow(clippy::type_complexity)]
-    pub(super) fn next(
+    pub(crate) fn next(
         &mut self,
         buffer: &mut Vec<u8>,
         bytes_max: usize,

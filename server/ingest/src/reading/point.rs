@@ -44,6 +44,8 @@ fn map_of(text: &str) -> Option<Map> {
         let (name, value) = entry.split_once(':')?;
         let (name, value) = (name.trim().trim_matches(['\'', '"']), value.trim());
         let value = match (value.parse::<i64>(), value.parse::<f64>()) {
+            // APOC writes `"height": null` for a point in a plane.
+            _ if value == "null" => continue,
             (Ok(number), _) => Value::Int(number),
             (_, Ok(number)) => Value::Float(number),
             _ => Value::String(value.trim_matches(['\'', '"']).into()),

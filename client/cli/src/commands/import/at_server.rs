@@ -222,7 +222,7 @@ fn options(source: &impl Source, arguments: &ImportArguments, path: &Path) -> Im
         .collect();
     options.rejects = match arguments.skip_rejects {
         true => RejectsMax::Unlimited,
-        false => RejectsMax::Count(arguments.rejects_max),
+        false => RejectsMax::Count(arguments.rejects_max.unwrap_or(0)),
     };
     options.refers_ahead = source.refers_ahead();
     options

@@ -11,7 +11,7 @@ const HEADER: [&str; 5] = ["file", "line", "column", "reason", "text"];
 
 /// The file, made with the first reject. It holds each reject of a job once, however often the job was
 /// stopped.
-pub(super) struct Rejects {
+pub struct Rejects {
     path: PathBuf,
     /// The files that are imported, as rejects name them.
     sources: Vec<Arc<str>>,
@@ -22,7 +22,7 @@ pub(super) struct Rejects {
 
 impl Rejects {
     /// The file that is named, or one named after the job.
-    pub(super) fn new(path: Option<PathBuf>, job: &str, sources: Vec<Arc<str>>) -> Self {
+    pub fn new(path: Option<PathBuf>, job: &str, sources: Vec<Arc<str>>) -> Self {
         let name = || {
             let of_file = |c: char| if "/\\:*?".contains(c) { '-' } else { c };
             let job: String = job.chars().map(of_file).collect();
@@ -36,13 +36,13 @@ impl Rejects {
         }
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Keeps the rejects that the job has passed over for good, which are the first so many. Later ones
     /// stopped it, and are tried again. Rejects of other files stay.
-    pub(super) fn keep(&mut self, count: u64) {
+    pub fn keep(&mut self, count: u64) {
         self.trouble = self.sort_out(count).err();
     }
 
@@ -83,7 +83,7 @@ impl Rejects {
         writer.flush()
     }
 
-    pub(super) fn write(&mut self, reject: &Reject) -> io::Result<()> {
+    pub fn write(&mut self, reject: &Reject) -> io::Result<()> {
         if let Some(trouble) = self.trouble.take() {
             return Err(trouble);
         }
@@ -116,7 +116,7 @@ impl Rejects {
         Ok(())
     }
 
-    pub(super) fn finish(&mut self) -> io::Result<()> {
+    pub fn finish(&mut self) -> io::Result<()> {
         self.file.as_mut().map_or(Ok(()), csv::Writer::flush)
     }
 }

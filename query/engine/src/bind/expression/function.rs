@@ -45,7 +45,7 @@ impl Binder<'_> {
         }
         let known = functions::scalar(&name).or_else(|| apoc::written::function(&name));
         let Some(function) = known else {
-            return Err(unknown_function(call, &name));
+            return self.host_function(call, written, &name);
         };
         if function.is_random() && matches!(self.aggregates, Aggregates::Inside) {
             return Err(Diagnostic::error(
@@ -90,7 +90,7 @@ impl Binder<'_> {
             check_point(call)?;
         }
         if let Some(only_first) = running::gives_first_column(function.name) {
-            return Ok(self.first_column(arguments, only_first));
+            return Ok(self.first_column(&running::FIRST_COLUMN_PROCEDURE, arguments, only_first));
         }
         let ty = match (function.name, types.first()) {
             ("head" | "last", Some(list)) => item_of(list),
@@ -98,6 +98,33 @@ impl Binder<'_> {
             _ => function.returns.clone(),
         };
         Ok(Typed::new(Expression::Call(function, arguments), ty))
+    }
+
+    /// A function that the program around the engine has registered.
+    fn host_function(
+        &mut self,
+        call: &FunctionCall,
+        written: &ast::Expression,
+        name: &str,
+    ) -> Bound<Typed> {
+        let procedure = self
+            .procedures
+            .function(name)
+            .cloned()
+            .ok_or_else(|| unknown_function(call, name))?;
+        check_count(
+            call,
+            written,
+            procedure.required,
+            procedure.parameters.len(),
+            &procedure.signature(),
+        )?;
+        let arguments = call
+            .arguments
+            .iter()
+            .map(|argument| Ok(self.expression(argument)?.expression));
+        let arguments = arguments.collect::<Bound<_>>()?;
+        Ok(self.first_column(&procedure, arguments, true))
     }
 
     /// `linenumber()` and `file()`: where the row was read, null if LOAD CSV did not read it.

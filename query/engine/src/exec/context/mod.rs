@@ -713,6 +713,12 @@ impl<'a> Context<'a> {
             later: None,
             caller: self.caller.unwrap_or(&NOBODY),
             made: Vec::new(),
+            statement: None,
+            memory: crate::functions::Memory {
+                bytes_max: self.limits.memory_bytes_max,
+                reserve: &|| self.reservation(),
+            },
+            files: self.csv.as_deref(),
         })
     }
 

@@ -10,11 +10,10 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use retrograph_errors::ErrorCode;
 use retrograph_graph::value::{Map, Value};
 
-use crate::base::csv::CsvFile;
-use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
+use crate::base::csv::{CsvFile, failed, no_folder};
+use crate::base::error::{QueryError, RuntimeError};
 use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
 use crate::exec::context::Context;
 use crate::exec::expressions::eval;
@@ -52,7 +51,9 @@ pub(crate) fn load(
         let Some(source) = context.csv.clone() else {
             return Err(no_folder());
         };
-        let mut file = source.open(&url, load.terminator).map_err(failed)?;
+        let opened = source.open(&url, load.terminator, &|| context.check_limits().is_err());
+        context.check_limits()?;
+        let mut file = opened.map_err(failed)?;
         let mut rows = Rows::new(load, &url, &mut *file)?;
         loop {
             let (values, lines) = rows.next_batch(context)?;
@@ -160,12 +161,12 @@ impl<'f> Rows<'f> {
         };
         // Separators at the end of a line make fields without anything in them.
         let surplus = self.fields.iter().skip(headers.len());
-        if surplus.flatten().next().is_none() {
+        if surplus.flatten().next().is_none() || self.file.ignores_extra_fields() {
             return Ok(Some(line));
         }
         let message = format!(
             "{}:{line}: line {line} has {} fields, but the header names {}; quote a field that holds the \
-             separator",
+             separator, or set `import_extra_fields`",
             self.url,
             self.fields.len(),
             headers.len()
@@ -226,18 +227,4 @@ fn headers(
         names.push(name);
     }
     Ok(names)
-}
-
-fn failed(message: impl Into<String>) -> QueryError {
-    RuntimeError::new(RuntimeKind::ArgumentError, "LoadCsvFailed", message)
-        .with_code(ErrorCode::FileNotRead)
-        .into()
-}
-
-/// The error of `LOAD CSV` where no import folder is configured.
-pub(super) fn no_folder() -> QueryError {
-    failed(
-        "LOAD CSV reads files of an import folder only, and none is configured; name one with \
-         --import-dir",
-    )
 }

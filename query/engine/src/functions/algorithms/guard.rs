@@ -9,7 +9,7 @@ use crate::functions::CallContext;
 const CHECK_STEPS: usize = 1 << 16;
 
 /// Looks after an algorithm on behalf of the query.
-pub(super) struct Guard<'c> {
+pub struct Guard<'c> {
     check: &'c dyn Fn(usize) -> Result<(), QueryError>,
     steps: usize,
     /// The bytes that are held beside the algorithm's own.
@@ -18,7 +18,9 @@ pub(super) struct Guard<'c> {
 }
 
 impl<'c> Guard<'c> {
-    pub(super) fn new(context: &CallContext<'c>) -> Self {
+    /// One that holds nothing yet.
+    #[must_use]
+    pub fn new(context: &CallContext<'c>) -> Self {
         Self {
             check: context.check,
             steps: 0,
@@ -28,12 +30,16 @@ impl<'c> Guard<'c> {
     }
 
     /// So many bytes are held until the end.
-    pub(super) fn keep(&mut self, bytes: usize) -> Result<(), QueryError> {
+    ///
+    /// # Errors
+    /// The query has no more memory, or has ended.
+    pub fn keep(&mut self, bytes: usize) -> Result<(), QueryError> {
         self.base += bytes;
         (self.check)(self.base + self.own)
     }
 
-    pub(super) fn release(&mut self, bytes: usize) {
+    /// So many of them are free again.
+    pub fn release(&mut self, bytes: usize) {
         self.base -= bytes;
     }
 }

@@ -22,7 +22,7 @@ use retrograph_algorithms::components::{strong, weak};
 use retrograph_algorithms::rank::{self, page_rank};
 use retrograph_graph::value::Value;
 
-use self::guard::Guard;
+pub use self::guard::Guard;
 use self::projection::Projection;
 use self::settings::Settings;
 use super::{CallContext, Procedure, Rows, wrong_type};

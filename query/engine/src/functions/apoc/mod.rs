@@ -9,6 +9,7 @@ mod convert;
 mod date;
 mod entities;
 mod export;
+pub(crate) mod files;
 mod hashes;
 mod help;
 pub(crate) mod json;
@@ -63,6 +64,7 @@ pub(super) fn procedures(listed: &Listed) -> Vec<Procedure> {
         coll::procedures(),
         entities::procedures(),
         export::procedures(),
+        files::procedures(),
         help::procedures(listed),
         path::procedures(),
         running::procedures(),

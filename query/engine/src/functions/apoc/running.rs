@@ -18,6 +18,7 @@ use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{ElementState, GraphRead, Holding};
 
 use super::{bool_at, entry, map_at, map_from, map_of, size_of_int, str_at, string, whole, wrong};
+use crate::base::csv::JsonFile;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::needs::Needs;
 use crate::base::summary::Counters;
@@ -61,6 +62,9 @@ pub(crate) trait Runner {
 
     /// The same for whoever may read the past, too.
     fn past(&self) -> Result<GraphRead, QueryError>;
+
+    /// Opens a file of JSON.
+    fn open_json(&self, url: &str) -> Result<JsonFile, QueryError>;
 
     /// The time of the clock.
     fn now_us(&self) -> i64;
@@ -224,7 +228,10 @@ static ENTRIES: &[Entry] = &[
 ];
 
 fn entries() -> impl Iterator<Item = &'static Entry> {
-    ENTRIES.iter().chain(undo::ENTRIES)
+    ENTRIES
+        .iter()
+        .chain(undo::ENTRIES)
+        .chain([&super::files::IMPORT])
 }
 
 fn entry_of(procedure: &str) -> Option<&'static Entry> {
@@ -241,7 +248,12 @@ pub(crate) fn body(procedure: &str) -> Option<Body> {
 
 /// What the queries of the procedure of this name may do.
 pub(crate) fn may(procedure: &str) -> May {
-    entry_of(procedure).map_or(May::Read, |entry| entry.may)
+    let writes = procedure
+        .rsplit_once('.')
+        .is_some_and(|(_, last)| last.eq_ignore_ascii_case("write"));
+    entry_of(procedure).map_or(if writes { May::Write } else { May::Read }, |entry| {
+        entry.may
+    })
 }
 
 pub(super) fn procedures() -> Vec<Procedure> {

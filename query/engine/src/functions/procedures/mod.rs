@@ -1,5 +1,6 @@
 //! The registry of procedures.
 
+mod alternatives;
 mod await_indexes;
 mod fulltext;
 mod in_use;
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 use retrograph_graph::value::Value;
 
+pub(crate) use self::alternatives::nearest_alternative;
 use self::listing::Listed;
 use super::temporal::instant_utc;
 use super::{CallContext, Needs, Procedure, algorithms, apoc, list, merging, past, text, vector};
@@ -36,6 +38,9 @@ impl std::fmt::Debug for Procedures {
         f.debug_set().entries(self.all()).finish()
     }
 }
+
+/// How the names of procedures begin that stand for functions.
+const FUNCTION: &str = "function ";
 
 /// What a body hands each of its rows to.
 pub(super) type Sink<'a> = &'a mut dyn FnMut(Vec<Value>) -> Result<(), QueryError>;
@@ -87,17 +92,29 @@ impl Procedures {
         self.by_name.get(&name.to_ascii_lowercase())
     }
 
-    /// Adds a procedure, in place of one of the same name.
+    /// The procedure that gives the value of a function which is not built in.
+    pub(crate) fn function(&self, name: &str) -> Option<&Arc<Procedure>> {
+        self.get(&format!("{FUNCTION}{name}"))
+    }
+
+    /// Adds a procedure, in place of one of the same name. One named `function NAME` is not listed; the first column of its first
+    /// row is the value of the function `NAME`.
     pub fn register(&mut self, procedure: Procedure) {
         let name = procedure.name.to_ascii_lowercase();
-        self.listed.add(&name, &procedure);
+        if !name.starts_with(FUNCTION) {
+            self.listed.add(&name, &procedure);
+        }
         self.by_name.insert(name, Arc::new(procedure));
     }
 
     /// All procedures by name.
     #[must_use]
     pub fn all(&self) -> Vec<&Arc<Procedure>> {
-        let mut all: Vec<&Arc<Procedure>> = self.by_name.values().collect();
+        let mut all: Vec<&Arc<Procedure>> = self
+            .by_name
+            .values()
+            .filter(|it| !it.name.starts_with(FUNCTION))
+            .collect();
         all.sort_by(|left, right| left.name.cmp(&right.name));
         all
     }

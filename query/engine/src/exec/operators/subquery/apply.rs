@@ -20,7 +20,7 @@ use crate::exec::live_slots::Live;
 use crate::exec::operators::aggregate::per_row;
 use crate::exec::pipeline::{Flow, Rest, State, push, push_in_parts, run_nested};
 use crate::exec::vector::{Vector, value_bytes};
-use crate::functions::apoc::running;
+use crate::functions::apoc::running::{self, Runner, Task};
 use crate::functions::{Procedure, Rows};
 use crate::plan::{Expression, Pipeline, Slot, ViewClause};
 use crate::rules::Rule;
@@ -366,7 +366,7 @@ pub(crate) fn call_procedure(
             }
             continue;
         }
-        let (made, later) = context.call(|functions| {
+        let (made, statement, later) = context.call(|functions| {
             functions.columns = columns;
             let (check, mut bytes, mut checked) = (functions.check, 0, 0);
             (call.procedure.body)(functions, &values, &mut |result| {
@@ -379,10 +379,18 @@ pub(crate) fn call_procedure(
                 Ok(())
             })?;
             let made = std::mem::take(&mut functions.made);
-            Ok::<_, QueryError>((made, functions.later.take()))
+            Ok::<_, QueryError>((made, functions.statement.take(), functions.later.take()))
         })?;
         for view in made {
             context.add_view(view)?;
+        }
+        if let Some((text, given)) = &statement {
+            let task = Task {
+                text,
+                given,
+                may: running::may(&call.procedure.name),
+            };
+            Inner(&mut *context, call.clause).run(&task, &mut |_, _| Ok(()))?;
         }
         if call.is_void {
             continue;

@@ -4,6 +4,7 @@ use retrograph_graph::ids::{ElementId, SystemTime};
 use retrograph_graph::value::Value;
 use retrograph_graph::{ElementState, GraphRead, Holding, Period};
 
+use crate::base::csv::JsonFile;
 use crate::base::error::QueryError;
 use crate::base::summary::Counters;
 use crate::exec::batch::Batch;
@@ -11,6 +12,7 @@ use crate::exec::context::{Context, Limits};
 use crate::exec::live_slots::Live;
 use crate::exec::operators::write;
 use crate::exec::pipeline::{Flow, run_nested, states_of};
+use crate::functions::apoc::files;
 use crate::functions::apoc::running::{May, Rows, Runner, Task};
 use crate::plan::{Plan, Slot};
 use crate::rules::RuleSettings;
@@ -31,7 +33,7 @@ impl Runner for Inner<'_, '_> {
         }
         // Otherwise `apoc.periodic.iterate` would only count this among the errors of its batches.
         if plan.reads_csv && context.csv.is_none() {
-            return Err(crate::exec::operators::load_csv::no_folder());
+            return Err(crate::base::csv::no_folder());
         }
         context.nests_deeply |= plan.nests_deeply;
         crate::exec::expressions::depth_limit::check_given(task.given, context)?;
@@ -74,6 +76,10 @@ impl Runner for Inner<'_, '_> {
     fn past(&self) -> Result<GraphRead, QueryError> {
         self.0.may_read_past()?;
         Ok(self.read())
+    }
+
+    fn open_json(&self, url: &str) -> Result<JsonFile, QueryError> {
+        self.0.call(|functions| files::open(functions, url))
     }
 
     fn now_us(&self) -> i64 {

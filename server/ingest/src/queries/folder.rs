@@ -2,16 +2,10 @@
 //!
 //! A URL `file:///name.csv` names a file below the folder, whatever the folder's own path is. The file
 //! is looked up with all links resolved, and must lie below the folder then as well, so that neither
-//! `..` nor a symbolic link leads out. Nothing is fetched over a network.
+//! `..` nor a symbolic link leads out.
 
 use std::io;
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
-
-use retrograph_engine::{CsvFile, CsvSource};
-
-use crate::csv::reader::{Outcome, Reader, Record};
-use crate::input::Input;
 
 /// A folder of CSV files.
 #[derive(Debug)]
@@ -36,15 +30,15 @@ impl ImportFolder {
     }
 
     /// The file that a URL names.
-    fn resolve(&self, url: &str) -> Result<PathBuf, String> {
-        let Some(path) = url.strip_prefix("file:///") else {
-            return Err(match url.split_once("://") {
-                Some(("file", _)) => format!("`{url}` names a host; write file:///name.csv"),
-                Some((scheme, _)) => format!(
-                    "LOAD CSV does not read over a network, so `{scheme}:` is refused; put the file into \
-                     the import folder and write file:///name.csv"
-                ),
-                None => format!("`{url}` is no URL of a file; write file:///name.csv"),
+    pub(super) fn resolve(&self, url: &str) -> Result<PathBuf, String> {
+        let rest = url.split_once(':').map_or("", |(_, rest)| rest);
+        let Some(path) = rest
+            .strip_prefix("///")
+            .or_else(|| rest.strip_prefix('/').filter(|path| !path.starts_with('/')))
+        else {
+            return Err(match rest.starts_with("//") {
+                true => format!("`{url}` names a host; write file:///name.csv"),
+                false => format!("`{url}` is no URL of a file; write file:///name.csv"),
             });
         };
         let path = percent_decoded(path).ok_or_else(|| format!("`{url}` is malformed"))?;
@@ -70,57 +64,6 @@ impl ImportFolder {
             return Err(format!("`{url}` is no file"));
         }
         Ok(found)
-    }
-}
-
-impl CsvSource for ImportFolder {
-    fn open(&self, url: &str, terminator: u8) -> Result<Box<dyn CsvFile>, String> {
-        let path = self.resolve(url)?;
-        let input = Input::open(&path, None);
-        let input = input.map_err(|error| format!("`{url}` cannot be read: {error}"))?;
-        Ok(Box::new(FolderFile {
-            url: url.to_owned(),
-            reader: Reader::new(input, terminator, Some(b'"')),
-            record: Record::default(),
-            can_go_on: false,
-        }))
-    }
-}
-
-struct FolderFile {
-    url: String,
-    reader: Reader<Input>,
-    record: Record,
-    can_go_on: bool,
-}
-
-impl CsvFile for FolderFile {
-    fn read(&mut self, fields: &mut Vec<Option<Arc<str>>>) -> Result<Option<u64>, String> {
-        let record = &mut self.record;
-        self.can_go_on = false;
-        let outcome = self.reader.read(record);
-        match outcome.map_err(|error| format!("`{}` cannot be read: {error}", self.url))? {
-            Outcome::End => Ok(None),
-            Outcome::Malformed(bad) => {
-                self.can_go_on = true;
-                Err(format!(
-                    "{}:{}:{}: {}",
-                    self.url, bad.line, bad.column, bad.reason
-                ))
-            }
-            Outcome::Record => {
-                fields.clear();
-                fields.extend((0..record.len()).map(|at| {
-                    let text = record.field(at);
-                    (!text.is_empty() || record.is_quoted(at)).then(|| Arc::from(text))
-                }));
-                Ok(Some(record.line))
-            }
-        }
-    }
-
-    fn can_go_on(&self) -> bool {
-        self.can_go_on
     }
 }
 
@@ -159,7 +102,12 @@ mod tests {
             std::os::unix::fs::symlink(outer.path(), root.join("up")).unwrap();
         }
         let folder = ImportFolder::new(&root).unwrap();
-        for good in ["file:///a b.csv", "file:///a%20b.csv", "file:///sub/c.csv"] {
+        for good in [
+            "file:///a b.csv",
+            "file:///a%20b.csv",
+            "file:///sub/c.csv",
+            "file:/sub/c.csv",
+        ] {
             assert!(folder.resolve(good).is_ok(), "{good}");
         }
         for (bad, reason) in [
@@ -174,7 +122,6 @@ mod tests {
             ("file:///nope.csv", "no file `nope.csv`"),
             ("file:///%zz", "malformed"),
             ("file://host/a.csv", "names a host"),
-            ("http://example.com/a.csv", "over a network"),
             ("/etc/passwd", "no URL"),
         ] {
             let error = folder.resolve(bad).unwrap_err();

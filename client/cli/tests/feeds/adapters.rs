@@ -1,0 +1,235 @@
+//! `adapter init`, `adapter run` and `adapter test`.
+
+use super::{read, rows};
+use crate::support::{Outcome, Retrograph};
+
+const SAMPLE: &str = "name,code,parent_code,founded,staff\nNorth,n,,2001-02-03,10\nSouth,s,n,2002-03-04,10\nEast,e,n,2003-04-05,30\n";
+
+/// With the adapter `firms`, whose licence is declared.
+fn scaffolded() -> Retrograph {
+    let retrograph = Retrograph::empty();
+    retrograph.file("firms.csv", SAMPLE);
+    retrograph
+        .run(&[
+            "adapter",
+            "init",
+            "firms",
+            "--from",
+            "firms.csv",
+            "--label",
+            "Firm",
+        ])
+        .success();
+    for (old, new) in [
+        ("LicenseRef-Unknown", "CC0-1.0"),
+        ("\"\"", "\"The register\""),
+        ("throughput_min = 100\n", ""),
+    ] {
+        edit(&retrograph, old, new);
+    }
+    retrograph
+}
+
+fn edit(retrograph: &Retrograph, old: &str, new: &str) {
+    let manifest = read(retrograph, "firms/adapter.toml");
+    assert!(manifest.contains(old), "{manifest}");
+    retrograph.file("firms/adapter.toml", &manifest.replace(old, new));
+}
+
+fn run(retrograph: &Retrograph, input: &str, flags: &[&str]) -> Outcome {
+    retrograph.file("tonight.csv", input);
+    retrograph.run(
+        &[
+            &[
+                "adapter",
+                "run",
+                "firms",
+                "--from",
+                "tonight.csv",
+                "--graph",
+                "g",
+            ],
+            flags,
+        ]
+        .concat(),
+    )
+}
+
+#[test]
+fn the_scaffold_guesses_key_types_and_references_and_history_has_real_changes_only() {
+    let retrograph = scaffolded();
+    run(&retrograph, SAMPLE, &[]).success();
+    assert_eq!(
+        rows(
+            &retrograph,
+            "MATCH (a)-[:PARENT_CODE]->(b) RETURN a.code, a.founded.year, a.staff + 1, b.name ORDER BY a.code"
+        ),
+        "e,2003,31,North;s,2002,11,North"
+    );
+    let versions = || {
+        rows(
+            &retrograph,
+            "MATCH (n:Firm) RETURN n.code, COUNT { CALL graph.history(elementId(n)) YIELD version RETURN version } ORDER BY n.code",
+        )
+    };
+    let commits = || {
+        rows(
+            &retrograph,
+            "CALL graph.commits() YIELD version RETURN count(*)",
+        )
+    };
+    let before = commits();
+    run(&retrograph, SAMPLE, &["--batch", "1"]).success();
+    assert_eq!(commits(), before);
+    run(&retrograph, &SAMPLE.replace("East,e,n", "East,e,s"), &[]).success();
+    assert_eq!(versions(), "e,2;n,1;s,1");
+    assert_eq!(
+        rows(&retrograph, "MATCH ({code: 'e'})-->(b) RETURN b.code"),
+        "s"
+    );
+    let recorded = rows(
+        &retrograph,
+        "CALL graph.commits() YIELD version, source, activity RETURN source, activity ORDER BY version DESC LIMIT 1",
+    );
+    assert!(
+        recorded.starts_with("adapter firms: tonight.csv,licence: CC0-1.0"),
+        "{recorded}"
+    );
+}
+
+#[test]
+fn a_record_that_does_not_fit_is_a_reject_and_a_stopped_run_is_resumed() {
+    let retrograph = scaffolded();
+    let input =
+        format!("{SAMPLE}West,w,,someday,1\nNameless,,,2001-01-01,1\nLast,l,,2001-01-01,1\n");
+    let stopped = run(&retrograph, &input, &["--batch", "2"]).failure(4);
+    assert!(
+        stopped.contains("tonight.csv:5: stream `firms`"),
+        "{stopped}"
+    );
+    let resumed = run(&retrograph, &input, &["--skip-rejects"]);
+    assert!(
+        resumed.err.contains("after 2 of an earlier run"),
+        "{resumed:?}"
+    );
+    assert_eq!(
+        rows(&retrograph, "MATCH (n) RETURN n.code ORDER BY n.code"),
+        "e;l;n;s"
+    );
+    let rejects = read(&retrograph, "firms.rejects.csv");
+    assert!(
+        rejects.contains("someday")
+            && rejects.contains("tonight.csv,6,0,stream `firms`: the key `code` has no value"),
+        "{rejects}"
+    );
+    assert_eq!(
+        rows(
+            &retrograph,
+            "CALL graph.jobs() YIELD kind, state, done WHERE kind = 'adapter' RETURN state, done"
+        ),
+        "complete,6"
+    );
+    retrograph.file("firms/mapping.cypher", "// Nothing yet.");
+    assert!(
+        run(&retrograph, SAMPLE, &[])
+            .failure(1)
+            .contains("has no statement")
+    );
+    // A mistake of the mapping is none of its records.
+    retrograph.file("firms/mapping.cypher", "MERGE (n:Firm {code: recrod.code})");
+    assert!(
+        run(&retrograph, SAMPLE, &["--skip-rejects"])
+            .failure(1)
+            .contains("recrod")
+    );
+}
+
+#[test]
+fn what_a_complete_input_lacks_is_deleted_unless_the_input_is_empty_or_has_a_gap() {
+    let retrograph = scaffolded();
+    retrograph.file(
+        "firms/delete.cypher",
+        "MATCH (n:Firm {code: record.code}) DETACH DELETE n",
+    );
+    retrograph.file("firms/list.cypher", "MATCH (n:Firm) RETURN n.code AS code");
+    edit(
+        &retrograph,
+        "flatten = true",
+        "complete = true\ndeletion = 'delete.cypher'\nlisting = 'list.cypher'",
+    );
+    let (codes, lines) = (
+        || rows(&retrograph, "MATCH (n) RETURN n.code ORDER BY n.code"),
+        Vec::from_iter(SAMPLE.lines()),
+    );
+    run(&retrograph, SAMPLE, &[]).success();
+    run(&retrograph, lines[0], &[]).failure(1);
+    run(
+        &retrograph,
+        &SAMPLE.replace("East,e,", "East,"),
+        &["--skip-rejects"],
+    )
+    .success();
+    assert_eq!(codes(), "e;n;s");
+    run(&retrograph, &lines[..3].join("\n"), &[]).success();
+    assert_eq!(codes(), "n;s");
+}
+
+#[test]
+fn the_contract_passes_a_sound_adapter_and_each_check_can_fail() {
+    let failed = |change: &dyn Fn(&Retrograph)| {
+        let retrograph = scaffolded();
+        change(&retrograph);
+        let outcome = retrograph.run(&["adapter", "test", "firms", "--junit", "report.xml"]);
+        let report = read(&retrograph, "report.xml");
+        let failures = Vec::from_iter(
+            report
+                .lines()
+                .filter(|line| line.contains("<failure"))
+                .map(|line| line.split('"').nth(3).unwrap()),
+        );
+        assert_eq!(outcome.code == 0, failures.is_empty(), "{outcome:?}");
+        failures.join("; ")
+    };
+    let mapping =
+        |text: &'static str| move |it: &Retrograph| drop(it.file("firms/mapping.cypher", text));
+    assert_eq!(failed(&|_| {}), "");
+    assert_eq!(
+        failed(&|it| edit(it, "CC0-1.0", "CC-BY-NC-4.0")),
+        "the licence is on the list"
+    );
+    assert_eq!(
+        failed(&|it| edit(it, "[[3]]", "[[4]]")),
+        "expected result 1"
+    );
+    assert_eq!(
+        failed(&|it| edit(
+            it,
+            "rejects_max",
+            "throughput_min = 1_000_000_000\nrejects_max"
+        )),
+        "the throughput holds"
+    );
+    assert_eq!(
+        failed(&mapping(
+            "MERGE (n:Firm {code: record.code}) ON CREATE SET n.luck = rand()"
+        )),
+        "two runs give the same graph; a killed run ends the same"
+    );
+    assert_eq!(
+        failed(&mapping(
+            "MERGE (n:Firm {code: record.code}) CREATE (n)-[:SEEN]->(n)"
+        )),
+        "a further run changes nothing; a killed run ends the same"
+    );
+}
+
+#[test]
+fn an_adapter_reads_nothing_outside_of_its_folder() {
+    let retrograph = scaffolded();
+    edit(&retrograph, "\"mapping.cypher\"", "\"../firms.csv\"");
+    assert!(
+        run(&retrograph, SAMPLE, &[])
+            .failure(1)
+            .contains("outside of the adapter's folder")
+    );
+}

@@ -1,0 +1,204 @@
+//! The projections of all users on this member.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use retrograph_engine::functions::CallContext;
+use retrograph_engine::{QueryError, Reservation, ViewRequest};
+use retrograph_graph::visibility::Visibility;
+
+use crate::call::Call;
+use crate::projection::{Name, Projection};
+use crate::refused;
+
+/// The most projections of one user on one graph.
+const PROJECTIONS_MAX: usize = 1_000;
+
+/// Whose projections a call sees.
+#[derive(Clone)]
+pub(crate) struct Owner {
+    /// The user, and the identity of the graph.
+    key: (Arc<str>, Option<([u8; 16], u64)>),
+    graph_name: Arc<str>,
+    visibility: Option<Arc<Visibility>>,
+}
+
+impl Owner {
+    pub fn of(context: &CallContext<'_>) -> Result<Self, QueryError> {
+        let caller = context.caller;
+        let restriction = caller
+            .authorizer
+            .as_ref()
+            .map(|it| it.view(&ViewRequest::READING))
+            .transpose()?;
+        Ok(Self {
+            key: (
+                caller
+                    .on_behalf_of
+                    .clone()
+                    .unwrap_or_else(|| caller.actor.clone()),
+                context.read.identity().map(|it| (it.graph, it.incarnation)),
+            ),
+            graph_name: caller.origin.database().into(),
+            visibility: restriction.and_then(|it| it.visibility),
+        })
+    }
+}
+
+struct Entry {
+    projection: Arc<Projection>,
+    bytes: usize,
+    /// Holds the bytes against the memory limits of the user, the tenant and the server.
+    reservation: Reservation,
+}
+
+/// The projections of one user on one graph.
+struct Shelf {
+    owner: Owner,
+    entries: BTreeMap<Name, Entry>,
+}
+
+#[derive(Default)]
+pub(crate) struct Catalog(Mutex<Vec<Shelf>>);
+
+fn missing(name: &str) -> QueryError {
+    refused(format!(
+        "Graph with name `{name}` does not exist. A projection belongs to one user on one member, and ends with a restart or a change of that user's policy"
+    ))
+}
+
+impl Catalog {
+    fn with<T>(&self, owner: &Owner, work: impl FnOnce(&mut BTreeMap<Name, Entry>) -> T) -> T {
+        let mut shelves = self.0.lock();
+        // What was projected under another policy may hold what is hidden now.
+        shelves.retain(|shelf| {
+            !shelf.entries.is_empty()
+                && (shelf.owner.key != owner.key || shelf.owner.visibility == owner.visibility)
+        });
+        let at = shelves
+            .iter()
+            .position(|shelf| shelf.owner.key == owner.key)
+            .unwrap_or_else(|| {
+                shelves.push(Shelf {
+                    owner: owner.clone(),
+                    entries: BTreeMap::new(),
+                });
+                shelves.len() - 1
+            });
+        shelves[at].owner.graph_name = owner.graph_name.clone();
+        work(&mut shelves[at].entries)
+    }
+
+    pub fn get(&self, owner: &Owner, name: &str) -> Result<Arc<Projection>, QueryError> {
+        self.with(owner, |entries| {
+            entries.get(name).map(|entry| Arc::clone(&entry.projection))
+        })
+        .ok_or_else(|| missing(name))
+    }
+
+    /// The names, the projections and their bytes.
+    pub fn list(&self, owner: &Owner) -> Vec<(Name, Arc<Projection>, usize)> {
+        self.with(owner, |entries| {
+            entries
+                .iter()
+                .map(|(name, entry)| (name.clone(), Arc::clone(&entry.projection), entry.bytes))
+                .collect()
+        })
+    }
+
+    /// Removes some projections; none of them if one that must be there is not.
+    pub fn remove(
+        &self,
+        owner: &Owner,
+        names: &[Name],
+        must_exist: bool,
+    ) -> Result<Vec<(Name, Arc<Projection>, usize)>, QueryError> {
+        self.with(owner, |entries| {
+            match names
+                .iter()
+                .find(|name| must_exist && !entries.contains_key(*name))
+            {
+                Some(name) => Err(missing(name)),
+                None => Ok(names
+                    .iter()
+                    .filter_map(|name| entries.remove_entry(name))
+                    .map(|(name, entry)| (name, entry.projection, entry.bytes))
+                    .collect()),
+            }
+        })
+    }
+
+    /// Stores a new projection under the name that a call has as its first argument, or a mutation in place of `before`.
+    pub fn put(
+        &self,
+        call: &Call<'_, '_>,
+        mut projection: Projection,
+        before: Option<&Arc<Projection>>,
+    ) -> Result<(), QueryError> {
+        let (name, bytes, now) = (
+            call.text(0, "the name of a projection")?,
+            projection.bytes(),
+            (call.context.now_us)(),
+        );
+        projection.times = [before.map_or(now, |it| it.times[0]), now];
+        let is_open = |owner: &Owner| {
+            call.database.graph(&owner.graph_name).is_ok_and(|graph| {
+                graph.identity().map(|it| (it.graph, it.incarnation)) == owner.key.1
+            })
+        };
+        // Nobody can drop the projections of a graph that is gone.
+        self.0.lock().retain(|shelf| {
+            is_open(&shelf.owner) || call.owner().is_ok_and(|own| own.key == shelf.owner.key)
+        });
+        self.with(&call.owner()?, |entries| {
+            let others = entries
+                .iter()
+                .filter(|(own, _)| **own != name)
+                .map(|(_, entry)| entry.bytes);
+            let memory = &call.context.memory;
+            if bytes + others.sum::<usize>() > memory.bytes_max {
+                return Err(QueryError::OutOfMemory {
+                    operator: "The projections of a user",
+                    limit_bytes: memory.bytes_max,
+                });
+            }
+            let is_full = entries.len() >= PROJECTIONS_MAX;
+            match (entries.get_mut(&name), before) {
+                (Some(entry), Some(before)) if Arc::ptr_eq(&entry.projection, before) => {
+                    entry.reservation.cover_beside("A projection", bytes, 0)?;
+                    entry.reservation.settle(bytes);
+                    (entry.projection, entry.bytes) = (Arc::new(projection), bytes);
+                }
+                (_, Some(_)) => {
+                    return Err(refused(format!(
+                        "the projection `{name}` was changed meanwhile; try again"
+                    )));
+                }
+                (Some(_), None) => {
+                    return Err(refused(format!(
+                        "A graph with name '{name}' already exists; `gds.graph.drop` removes it"
+                    )));
+                }
+                (None, None) if is_full => {
+                    return Err(refused(format!(
+                        "a user has at most {PROJECTIONS_MAX} projections of a graph"
+                    )));
+                }
+                (None, None) => {
+                    let reservation = (memory.reserve)();
+                    reservation.cover_beside("A projection", bytes, 0)?;
+                    entries.insert(
+                        name,
+                        Entry {
+                            projection: Arc::new(projection),
+                            bytes,
+                            reservation,
+                        },
+                    );
+                }
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,107 @@
+//! The records of a file: JSON, or by the end of its name CSV, Parquet or xlsx.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use retrograph_formats::{ParquetTable, XlsxTable};
+use retrograph_graph::value::Value;
+use retrograph_ingest::csv::CsvOptions;
+use retrograph_ingest::json;
+use retrograph_ingest::records::{JsonRecords, Record};
+use retrograph_ingest::table::{CsvTable, Next, Table};
+
+pub(crate) enum Records {
+    Json(JsonRecords),
+    Table {
+        table: Box<dyn Table>,
+        names: Vec<Arc<str>>,
+        row: Vec<Value>,
+        malformed: Option<String>,
+    },
+}
+
+impl Records {
+    pub fn open(path: &Path) -> io::Result<Self> {
+        let name = path.to_string_lossy().to_ascii_lowercase();
+        let table: Box<dyn Table> = match name
+            .trim_end_matches(".gz")
+            .trim_end_matches(".zip")
+            .rsplit('.')
+            .next()
+        {
+            Some("csv" | "tsv") => Box::new(CsvTable::open(path, &CsvOptions::default())?),
+            Some("parquet") => Box::new(ParquetTable::open(path)?),
+            Some("xlsx") => Box::new(XlsxTable::open(path, None, 0)?),
+            _ => return JsonRecords::open(path).map(Self::Json),
+        };
+        Ok(Self::Table {
+            names: table
+                .columns()
+                .iter()
+                .map(|name| name.as_str().into())
+                .collect(),
+            table,
+            row: Vec::new(),
+            malformed: None,
+        })
+    }
+
+    pub fn read(&mut self) -> io::Result<Option<Record>> {
+        let (table, names, row, malformed) = match self {
+            Self::Json(records) => return records.read(),
+            Self::Table {
+                table,
+                names,
+                row,
+                malformed,
+            } => (table, names, row, malformed),
+        };
+        *malformed = None;
+        Ok(match table.read(row)? {
+            Next::End => None,
+            Next::Row(line) => Some(Record {
+                line,
+                value: Ok(Value::map(names.iter().cloned().zip(row.iter().cloned()))),
+            }),
+            Next::Malformed(line, reason, text) => {
+                *malformed = Some(text);
+                Some(Record {
+                    line,
+                    value: Err(reason),
+                })
+            }
+        })
+    }
+
+    /// The text of the last record.
+    pub fn text(&self) -> String {
+        match self {
+            Self::Json(records) => records.text().into_owned(),
+            Self::Table {
+                malformed: Some(text),
+                ..
+            } => text.clone(),
+            Self::Table { row, .. } => {
+                json::write(&Value::List(row.iter().cloned().collect())).to_string()
+            }
+        }
+    }
+
+    /// About how many bytes the last record has.
+    pub fn bytes(&self) -> usize {
+        match self {
+            Self::Json(records) => records.text().len(),
+            Self::Table { row, .. } => row
+                .iter()
+                .map(|cell| {
+                    if let Value::String(text) = cell {
+                        text.len()
+                    } else {
+                        size_of::<Value>()
+                    }
+                })
+                .sum(),
+        }
+    }
+}

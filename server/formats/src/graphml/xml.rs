@@ -1,0 +1,148 @@
+//! XML as a sequence of tags and texts. Only the predefined entities are expanded.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Take};
+use std::path::Path;
+
+use quick_xml::events::{BytesStart, Event};
+use quick_xml::{Reader, XmlVersion};
+use retrograph_ingest::Input;
+
+use crate::invalid;
+
+/// The longest tag or text, and the deepest nesting of tags.
+pub(super) const PIECE_BYTES_MAX: usize = 64 << 20;
+const DEPTH_MAX: usize = 256;
+
+pub(super) struct Tag {
+    pub name: String,
+    pub attributes: BTreeMap<String, String>,
+}
+
+pub(super) enum Piece {
+    Open(Tag),
+    Text(String),
+    Close,
+}
+
+pub(super) struct Xml {
+    reader: Reader<Take<Input>>,
+    buffer: Vec<u8>,
+    depth: usize,
+    /// The line on which the last piece ends.
+    pub line: u64,
+}
+
+fn tag(start: &BytesStart<'_>) -> Result<Tag, quick_xml::Error> {
+    let mut attributes = BTreeMap::new();
+    for attribute in start.attributes() {
+        let attribute = attribute?;
+        attributes.insert(
+            String::from_utf8_lossy(attribute.key.as_ref()).into_owned(),
+            attribute
+                .normalized_value(XmlVersion::Explicit1_0)?
+                .into_owned(),
+        );
+    }
+    Ok(Tag {
+        name: String::from_utf8_lossy(start.local_name().as_ref()).into_owned(),
+        attributes,
+    })
+}
+
+impl Xml {
+    pub fn open(path: &Path) -> io::Result<Self> {
+        let mut reader = Reader::from_reader(Input::open(path, None)?.take(0));
+        reader.config_mut().expand_empty_elements = true;
+        Ok(Self {
+            reader,
+            buffer: Vec::new(),
+            depth: 0,
+            line: 1,
+        })
+    }
+
+    pub fn position(&self) -> u64 {
+        self.reader.get_ref().get_ref().position()
+    }
+
+    /// The next piece; none at the end of the document.
+    pub fn next(&mut self) -> io::Result<Option<Piece>> {
+        loop {
+            self.buffer.clear();
+            self.reader.get_mut().set_limit(PIECE_BYTES_MAX as u64);
+            let line = self.line;
+            let wrong = |reason: &dyn std::fmt::Display| invalid(format!("line {line}: {reason}"));
+            let event = self.reader.read_event_into(&mut self.buffer);
+            if self.reader.get_ref().limit() == 0 {
+                return Err(wrong(&format!(
+                    "a tag or a text is longer than the limit of {PIECE_BYTES_MAX} bytes"
+                )));
+            }
+            let event = event.map_err(|error| wrong(&error))?;
+            if !matches!(event, Event::End(_)) {
+                self.line += event.iter().filter(|byte| **byte == b'\n').count() as u64;
+            }
+            return Ok(Some(match event {
+                Event::Start(_) if self.depth == DEPTH_MAX => {
+                    return Err(wrong(&format!("tags are nested deeper than {DEPTH_MAX}")));
+                }
+                Event::Start(start) => {
+                    self.depth += 1;
+                    Piece::Open(tag(&start).map_err(|error| wrong(&error))?)
+                }
+                Event::End(_) => {
+                    self.depth = self.depth.saturating_sub(1);
+                    Piece::Close
+                }
+                Event::Text(text) => Piece::Text(
+                    text.xml10_content()
+                        .map_err(|error| wrong(&error))?
+                        .into_owned(),
+                ),
+                Event::CData(text) => Piece::Text(
+                    text.xml10_content()
+                        .map_err(|error| wrong(&error))?
+                        .into_owned(),
+                ),
+                Event::GeneralRef(name) => {
+                    let written = format!("&{};", String::from_utf8_lossy(&name));
+                    Piece::Text(
+                        quick_xml::escape::unescape(&written)
+                            .map_err(|_| wrong(&format!("the entity `{written}` is not expanded")))?
+                            .into_owned(),
+                    )
+                }
+                Event::Eof if self.depth > 0 => {
+                    return Err(wrong(&"the file ends within its XML; is it whole?"));
+                }
+                Event::Eof => return Ok(None),
+                _ => continue,
+            }));
+        }
+    }
+
+    /// The text up to the end of the tag that was opened last; none if it has tags within, as the drawings of yEd do.
+    pub fn text(&mut self) -> io::Result<Option<String>> {
+        let (depth, mut text) = (self.depth, Some(String::new()));
+        while self.depth >= depth {
+            match (self.next()?, &mut text) {
+                (Some(Piece::Text(more)), Some(text))
+                    if text.len() + more.len() <= PIECE_BYTES_MAX =>
+                {
+                    text.push_str(&more)
+                }
+                (Some(Piece::Text(_)), Some(_)) => {
+                    return Err(invalid(format!(
+                        "line {}: a text is longer than the limit of {PIECE_BYTES_MAX} bytes",
+                        self.line
+                    )));
+                }
+                (Some(Piece::Open(_)), _) => text = None,
+                (None, _) => break,
+                _ => {}
+            }
+        }
+        Ok(text)
+    }
+}
