@@ -28,7 +28,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot gds feeds formats psi duckdb docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package spark differential leaks simulate jepsen-long loom deny anchor
 
@@ -174,6 +174,21 @@ privacy: test-programs #> Compare the noise of private queries with SciPy, and t
 custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value
 	PYTHONPATH=scripts:examples/escrow REQUIREMENTS=scripts/custody/requirements.txt scripts/python.sh --or-skip custody \
 		-m custody $(TARGET)/debug/retrograph
+
+.PHONY: gds
+gds: test-programs #> Compare gds.* through its Python client with NetworkX, and read files over HTTPS
+	PYTHONPATH=scripts REQUIREMENTS=scripts/gds/requirements.txt scripts/python.sh --or-skip gds \
+		-m gds $(TARGET)/debug/retrograph
+
+.PHONY: feeds
+feeds: test-programs #> Run the reference adapters on GLEIF and ROR under DATA_DIR, and a Singer tap on PostgreSQL
+	PYTHONPATH=scripts REQUIREMENTS=scripts/feeds/requirements.txt scripts/python.sh --or-skip feeds \
+		-m feeds $(TARGET)/debug/retrograph
+
+.PHONY: formats
+formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
+	PYTHONPATH=scripts REQUIREMENTS=scripts/formats/requirements.txt scripts/python.sh --or-skip formats \
+		-m formats $(TARGET)/debug/retrograph
 
 .PHONY: copilot
 copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), materialised views of the films, and the MCP tools with the official SDK
