@@ -5,9 +5,11 @@
 use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure};
+use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
 use retrograph_engine::{
-    Collected, Effect, Needs, Output, Parameters, QueryError, Right, RunOptions, RuntimeError,
+    Collected, Effect, Needs, Output, Parameters, QueryError, RequiredPrivileges, Right,
+    RunOptions, RuntimeError,
 };
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
@@ -94,6 +96,9 @@ fn assert(
     context: &CallContext<'_>,
     arguments: &[Value],
 ) -> Result<Vec<(Item, &'static str)>, QueryError> {
+    if let Some(authorizer) = &context.caller.authorizer {
+        authorizer.authorize(&RequiredPrivileges::only(Access::Schema))?;
+    }
     let mut missing = wanted(&arguments[0], false)?;
     missing.extend(wanted(&arguments[1], true)?);
     let (caller, ending) = (context.caller, (context.ending)());

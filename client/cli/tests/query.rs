@@ -432,7 +432,7 @@ fn load_csv_reads_the_import_folder_and_nothing_else() {
             "there is no file `nope.csv` in the import folder",
         ),
         ("file:///../etc/passwd", "leads out of the import folder"),
-        ("https://example.com/a.csv", "does not read over a network"),
+        ("https://example.com/a.csv", "is not read over a network"),
     ] {
         let text = format!("LOAD CSV WITH HEADERS FROM '{url}' AS row RETURN row");
         let error = run(&text).failure(1);

@@ -205,6 +205,7 @@ fn a_query_that_a_procedure_runs_needs_its_own_rights() {
         "CALL () { AS OF VERSION 1 MATCH (s) RETURN s.v AS v } RETURN v",
         "CALL graph.changes(1) YIELD after RETURN after",
         "LOAD CSV FROM 'file:///a.csv' AS row RETURN row",
+        "CALL apoc.load.json('file:///a.json') YIELD value RETURN value",
     ] {
         assert_eq!(
             reader.outcome(within(text)),
