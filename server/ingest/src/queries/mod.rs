@@ -29,15 +29,6 @@ pub struct QueryFiles {
     pub has_backslash_escapes: bool,
 }
 
-impl From<ImportFolder> for QueryFiles {
-    fn from(folder: ImportFolder) -> Self {
-        Self {
-            folder: Some(folder),
-            ..Self::default()
-        }
-    }
-}
-
 impl QueryFiles {
     fn open_with<T>(
         &self,
@@ -54,6 +45,12 @@ impl QueryFiles {
         let within = |path: &Path| {
             let mut path = path.as_os_str().to_owned();
             path.push(member);
+            // A file of that whole name would be opened in place of the archive, and nobody has checked where it leads.
+            if !member.is_empty() && Path::new(&path).exists() {
+                return Err(format!(
+                    "`{url}` names both a file and a file within an archive; rename one of them"
+                ));
+            }
             open(Path::new(&path)).map_err(unreadable)
         };
         let scheme = whole
@@ -155,5 +152,36 @@ impl CsvFile for OpenCsv {
 
     fn ignores_extra_fields(&self) -> bool {
         self.ignores_extra_fields
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_link_with_the_name_of_an_archives_member_leads_out_of_the_folder() {
+        let outer = tempfile::tempdir().unwrap();
+        let (root, secret) = (outer.path().join("import"), outer.path().join("secret.csv"));
+        std::fs::create_dir(&root).unwrap();
+        std::fs::write(&secret, "1\n").unwrap();
+        std::fs::write(root.join("a.zip"), "1\n").unwrap();
+        std::os::unix::fs::symlink(&secret, root.join("a.zip!b.csv")).unwrap();
+        std::os::unix::fs::symlink(outer.path(), root.join("a.zip!")).unwrap();
+        let files = QueryFiles {
+            folder: ImportFolder::new(&root).ok(),
+            ..QueryFiles::default()
+        };
+        for url in ["file:///a.zip!b.csv", "file:///a.zip!/secret.csv"] {
+            for refusal in [
+                files.open(url, b',', &|| false).err(),
+                files.open_json(url, &|| false).err(),
+            ] {
+                assert!(
+                    refusal.as_ref().is_some_and(|it| it.contains("names both")),
+                    "{url}: {refusal:?}"
+                );
+            }
+        }
     }
 }
