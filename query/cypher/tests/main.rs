@@ -1,5 +1,6 @@
 //! The integration tests of `retrograph-cypher`, linked as one program.
 
+mod fuzz;
 mod generate;
 mod golden;
 mod limits;

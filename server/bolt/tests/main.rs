@@ -2,6 +2,7 @@
 
 #![allow(clippy::panic, reason = "a test fails by panicking")]
 
+mod fuzz;
 mod machine;
 mod pack;
 mod stream;

@@ -15,6 +15,7 @@ mod busy_pages;
 mod created;
 mod edited;
 mod fulltext;
+mod fuzz;
 mod history;
 mod images;
 mod install;
