@@ -11,9 +11,10 @@ use parking_lot::Mutex;
 use retrograph_engine::host_info::Unreadable;
 use retrograph_engine::{DatabaseDescription, Engine, EngineSettings, HostInfo, Setting};
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::graph::Freeze;
 use retrograph_graph::kv::RocksOptions;
 use retrograph_graph::turns::{Kept, Wanted};
-use retrograph_graph::{Graph, GraphOptions, ImageOptions};
+use retrograph_graph::{Graph, GraphOptions, GraphRead, ImageOptions};
 use retrograph_raft::{DriverOptions, GroupId, LogOptions, LogStore, MemberId};
 
 pub(crate) use self::error::listed;
@@ -119,7 +120,7 @@ pub struct Database {
     pub(crate) keyring: Arc<MemberKeyring>,
     pub(crate) keyring_answerer: OnceLock<KeyringAnswerer>,
     pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
-    list: Latest<GraphList>,
+    list: Arc<Latest<GraphList>>,
     pub(crate) holders: Latest<Holders>,
     pub(crate) directory: DataDir,
 }
@@ -130,6 +131,7 @@ pub(crate) type DefaultGraph = Arc<Mutex<Option<Arc<str>>>>;
 /// What statements learn about the database.
 struct Host {
     system: Arc<Graph>,
+    list: Arc<Latest<GraphList>>,
     default_graph: DefaultGraph,
     /// The names of the users by their ids.
     users: Latest<HashMap<Arc<str>, Arc<str>>>,
@@ -137,33 +139,34 @@ struct Host {
 
 impl HostInfo for Host {
     fn databases(&self) -> Result<Vec<DatabaseDescription>, Unreadable> {
-        let graphs = registry::list(&self.system)?;
+        let list = self.list.get(&self.system)?;
         // Where none is chosen, the only one there is serves clients that name none, or the one with the name that
         // the tools of Neo4j use.
         let chosen = self.default_graph.lock().clone();
-        let default = chosen.or_else(|| match &graphs[..] {
-            [only] => Some(Arc::clone(&only.name)),
-            several => {
-                let mut names = several.iter().map(|graph| &graph.name);
-                names.find(|name| &***name == "neo4j").cloned()
-            }
-        });
+        let default = match (chosen, &Vec::from_iter(list.in_service())[..]) {
+            (Some(name), _) => list.find(&name),
+            (None, [only]) => Some(*only),
+            (None, _) => list.find("neo4j"),
+        };
         let is_writer = self.system.is_leading();
-        let described = |name: Arc<str>, is_system, created| DatabaseDescription {
-            is_default: default.as_ref() == Some(&name),
-            name,
-            is_system,
+        let system = DatabaseDescription {
+            name: SYSTEM.into(),
+            aliases: Vec::new(),
+            is_system: true,
+            is_default: false,
             is_writer,
             address: None,
-            created,
+            created: self.system.identity().map(|identity| identity.created),
         };
-        let system = self.system.identity().map(|identity| identity.created);
-        let mut databases = vec![described(SYSTEM.into(), true, system)];
-        databases.extend(
-            graphs
-                .into_iter()
-                .map(|graph| described(graph.name, false, Some(graph.created))),
-        );
+        let mut databases = Vec::from_iter(list.all().iter().map(|graph| DatabaseDescription {
+            name: Arc::clone(&graph.name),
+            aliases: list.aliases_of(graph),
+            is_system: false,
+            is_default: default == Some(graph),
+            created: Some(graph.created),
+            ..system.clone()
+        }));
+        databases.push(system);
         databases.sort_by(|left, right| left.name.cmp(&right.name));
         Ok(databases)
     }
@@ -254,6 +257,7 @@ impl Database {
             archiving: &archiving,
             cold: &cold,
             keyring: &keyring,
+            freeze: None,
             is_loading: false,
             turn: due.remove(&SYSTEM_GROUP),
         };
@@ -275,9 +279,13 @@ impl Database {
             plan_cache_bytes_max: options.caches.plan_bytes_max,
             ..EngineSettings::default()
         });
-        let default_graph = DefaultGraph::default();
+        let (default_graph, list) = (
+            DefaultGraph::default(),
+            Arc::new(Latest::new(GraphList::read)),
+        );
         engine.set_host_info(Arc::new(Host {
             system: system.graph().clone(),
+            list: Arc::clone(&list),
             default_graph: Arc::clone(&default_graph),
             users: Latest::new(registry::users),
         }));
@@ -312,7 +320,7 @@ impl Database {
             keyring,
             keyring_answerer: OnceLock::new(),
             repositories: OnceLock::new(),
-            list: Latest::new(GraphList::read),
+            list,
             holders: Latest::new(Holders::read),
             receipts: Receipts::default(),
             directory,
@@ -382,7 +390,7 @@ impl Database {
         self.list.get(self.system.graph())
     }
 
-    /// A graph by its name; `system` is one too. Opened at the first use.
+    /// A graph by its name or an alias; `system` is one too. Opened at the first use.
     ///
     /// # Errors
     /// If there is none of that name, or it cannot be opened.
@@ -419,6 +427,17 @@ impl Database {
             .iter()
             .find(|(_, group)| Arc::ptr_eq(group.graph(), graph));
         found.map(|(id, _)| id.0)
+    }
+
+    /// The graph that a view reads. The name by which a session found it may stand for another graph by now.
+    #[must_use]
+    pub fn graph_behind(&self, read: &GraphRead) -> Option<Arc<Graph>> {
+        let groups = self.groups.lock();
+        groups
+            .values()
+            .map(|group| group.graph())
+            .find(|graph| read.is_of(graph))
+            .cloned()
     }
 
     /// The graph that describes the others.
@@ -495,6 +514,15 @@ impl Database {
         named.collect()
     }
 
+    /// Tells the graph of a group whether `system` has frozen it.
+    fn freeze_of(&self, id: GroupId) -> Freeze {
+        let (system, list) = (Arc::downgrade(self.system.graph()), Arc::clone(&self.list));
+        Arc::new(move || match list.get(&system.upgrade()?) {
+            Ok(list) => list.freeze_of(id).map(str::to_owned),
+            Err(error) => Some(error.to_string()),
+        })
+    }
+
     pub(crate) fn open_graph(&self, info: &GraphInfo) -> Result<Arc<Graph>, DatabaseError> {
         self.open_graph_for(info, false)
     }
@@ -521,6 +549,7 @@ impl Database {
             archiving: &self.archiving,
             cold: &self.cold,
             keyring: &self.keyring,
+            freeze: Some(self.freeze_of(id)),
             is_loading,
             turn: self.due.lock().get(&id).copied(),
         };
@@ -572,6 +601,7 @@ struct Opening<'a> {
     archiving: &'a Archiving,
     cold: &'a Arc<ColdAccess>,
     keyring: &'a Arc<MemberKeyring>,
+    freeze: Option<Freeze>,
     is_loading: bool,
     turn: Option<Wanted>,
 }
@@ -591,6 +621,7 @@ impl Opening<'_> {
         let store = place
             .open(self.directory.is_read_only())
             .map_err(|source| unusable(source.into()))?;
+        let stored_format = retrograph_graph::stored_format(&*store).map_err(unusable)?;
         let clock: Arc<dyn Clock> = match self.member {
             Some(_) => Arc::<MemberClock>::clone(self.clock),
             // There are no others that could say which time is right.
@@ -610,6 +641,7 @@ impl Opening<'_> {
             cold: Some(Arc::<ColdAccess>::clone(self.cold)),
             // The keyring reads `system`, which therefore cannot need it.
             subject_keys: (id != SYSTEM_GROUP).then(|| Arc::clone(self.keyring) as _),
+            freeze: self.freeze.clone(),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);
@@ -634,6 +666,7 @@ impl Opening<'_> {
             graph: name.into(),
             source,
         })?;
+        group.stored_format = stored_format;
         group.hold = LogHold::new(self.archiving.clone());
         if self.directory.is_read_only() {
             let path = self.directory.path().display();

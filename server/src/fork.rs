@@ -71,16 +71,31 @@ impl Database {
         by: CommitInfo,
     ) -> Result<Arc<Graph>, DatabaseError> {
         let by = doing(by, format!("fork graph `{name}` as `{to}`"));
-        self.make_from(self, name, to, moment, by)
+        self.make_from(self, [name, to], moment, false, by)
+    }
+
+    /// Forks the present of a graph as one that is [on standby](crate::Resolved::is_standby) from its first moment.
+    ///
+    /// # Errors
+    /// As for [`Self::fork_graph_by`], or a member of the cluster does not know such graphs.
+    pub fn fork_to_standby(
+        &self,
+        name: &str,
+        to: &str,
+        by: CommitInfo,
+    ) -> Result<Arc<Graph>, DatabaseError> {
+        self.require_alias_format()?;
+        let by = doing(by, format!("fork graph `{name}` as `{to}`, on standby"));
+        self.make_from(self, [name, to], None, true, by)
     }
 
     /// Makes a graph of one of a database, which may be another one.
     pub(crate) fn make_from(
         &self,
         source: &Self,
-        name: &str,
-        to: &str,
+        [name, to]: [&str; 2],
         moment: Option<&Value>,
+        is_standby: bool,
         by: CommitInfo,
     ) -> Result<Arc<Graph>, DatabaseError> {
         check_name(to)?;
@@ -147,7 +162,7 @@ impl Database {
                 system,
                 &info,
                 origin,
-                own_since,
+                (own_since, is_standby),
                 (&inheritance, &residency),
                 by,
             )?;

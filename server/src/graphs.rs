@@ -54,8 +54,18 @@ impl Database {
     /// The same for somebody, who is recorded.
     ///
     /// # Errors
-    /// If there is none of that name, it is `system`, or it is under a legal hold.
+    /// If there is none of that name, it is `system`, it has aliases, or it is under a legal hold.
     pub fn drop_graph_by(&self, name: &str, by: CommitInfo) -> Result<(), DatabaseError> {
+        self.remove_graph(&self.graph_name(name), false, by)
+    }
+
+    /// The same, and with `drops_aliases` also for a graph that has aliases.
+    pub(crate) fn remove_graph(
+        &self,
+        name: &str,
+        drops_aliases: bool,
+        by: CommitInfo,
+    ) -> Result<(), DatabaseError> {
         // Its log goes with it, and whoever drops a graph by mistake wants the last commits back, too.
         if let Some(repositories) = self.repositories() {
             repositories.await_archive();
@@ -63,14 +73,20 @@ impl Database {
         self.check_not_held(&self.known(name)?)?;
         let opening = self.opening.lock();
         let info = self.known(name)?;
+        let aliases = self.list()?.aliases_of(&info);
+        if !(aliases.is_empty() || drops_aliases) {
+            return Err(DatabaseError::HasAliases {
+                graph: info.name,
+                aliases,
+            });
+        }
         let by = doing(by, format!("drop graph `{name}`"));
         registry::remove(&self.engine, self.system.graph(), &info, by.clone())?;
         if self.known(name).is_ok_and(|left| left.group == info.group) {
             // A hold has come in between, and the statement has changed nothing.
             drop(opening);
-            return self.drop_graph_by(name, by);
+            return self.remove_graph(name, drops_aliases, by);
         }
-        self.names.fetch_add(1, Ordering::Release);
         let id = GroupId(info.group);
         self.discard(id, name);
         Ok(())
@@ -109,12 +125,11 @@ impl Database {
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         let _opening = self.opening.lock();
-        let info = self.known(name)?;
+        let info = self.known_by_own_name(name)?;
         check_name(to)?;
         self.check_free(to)?;
         let by = doing(by, format!("rename graph `{name}` to `{to}`"));
         registry::rename(&self.engine, self.system.graph(), &info, to, by)?;
-        self.names.fetch_add(1, Ordering::Release);
         if let Some(group) = self.groups.lock().get(&GroupId(info.group)) {
             group.rename(to);
         }
@@ -128,11 +143,7 @@ impl Database {
     /// Changes whenever a name may stand for another graph than before, or for none.
     #[must_use]
     pub fn names_version(&self) -> u64 {
-        match self.member {
-            None => self.names.load(Ordering::Acquire),
-            // Other members give names too.
-            Some(_) => self.system.graph().latest().0 + self.names.load(Ordering::Acquire),
-        }
+        self.system.graph().latest().0 + self.names.load(Ordering::Acquire)
     }
 
     /// A graph that can be dropped and renamed.
@@ -141,6 +152,17 @@ impl Database {
             return Err(DatabaseError::SystemGraph);
         }
         self.list()?.named(name).cloned()
+    }
+
+    /// The same, but an alias is refused.
+    pub(crate) fn known_by_own_name(&self, name: &str) -> Result<GraphInfo, DatabaseError> {
+        match self.known(name)? {
+            info if *info.name == *name => Ok(info),
+            info => Err(DatabaseError::IsAlias {
+                alias: name.into(),
+                graph: info.name,
+            }),
+        }
     }
 
     /// Checks that a new graph could have a name.
@@ -153,7 +175,7 @@ impl Database {
     }
 
     pub(crate) fn check_free(&self, name: &str) -> Result<(), DatabaseError> {
-        match self.list()?.named(name).is_ok() {
+        match self.list()?.find(name).is_some() {
             false => Ok(()),
             true => Err(DatabaseError::GraphExists {
                 name: name.to_owned(),

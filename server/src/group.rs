@@ -102,6 +102,8 @@ pub(crate) struct Group {
     /// The latest version that is [cleared](crate::cluster::auth_freshness) for users.
     cleared: AtomicU64,
     pub(crate) hold: LogHold,
+    /// The format of its store before it was opened; none if the store was new.
+    pub(crate) stored_format: Option<u32>,
 }
 
 impl Group {
@@ -133,6 +135,7 @@ impl Group {
             flush_failure: Mutex::default(),
             cleared: AtomicU64::new(0),
             hold: LogHold::default(),
+            stored_format: None,
         })
     }
 

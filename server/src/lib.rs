@@ -17,6 +17,7 @@
 //! <data>/signing.pub        the public one, for those who check them
 //! ```
 
+mod aliases;
 mod backup;
 mod caches;
 mod cluster;
@@ -43,6 +44,7 @@ mod schema_assert;
 mod statistics;
 mod system_records;
 
+pub use aliases::Resolved;
 pub use backup::Backup;
 pub use backup::assembly::Assembly;
 pub use backup::repositories::{
@@ -52,6 +54,7 @@ pub use backup::source::{Checkpoint, LogStretch};
 pub use caches::Caches;
 pub use cluster::clock::MemberClock;
 pub use cluster::fork_copies::CopyOrder;
+pub use cluster::format_levels::FormatChange;
 pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
 pub use cold::{COLD_FOLDER, ColdStatistics, ColdTier, ColdTierError};
@@ -67,9 +70,9 @@ pub use keyring::{
 };
 pub use receipts::{
     Difference, JobKind, JobState, JobStep, KeptOpening, Receipt, ReceiptError, ReceiptPolicy,
-    Recorder, Replay, ReplayError, Scope, Verdict, Wanted, Withheld, check_openings,
-    is_time_observed, is_uncommitted, ledger_name, policies_in_force, read_parameters,
-    recorded_signing_keys, spend_of, write_output, write_parameters,
+    RecordedRequest, Recorder, Replay, ReplayError, Scope, Traffic, Verdict, Wanted, Withheld,
+    check_openings, is_time_observed, is_uncommitted, ledger_name, policies_in_force,
+    read_parameters, recorded_signing_keys, spend_of, write_output, write_parameters,
 };
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};

@@ -40,10 +40,18 @@ pub(crate) fn register(database: &Arc<Database>) {
         procedure(
             database,
             "graph.drop",
-            "Removes a graph with its past. With `ifPresent`, nothing happens if there is none of that name.",
-            &[("name", Type::String), ("ifPresent", Type::Boolean)],
+            "Removes a graph with its past. With `ifPresent`, nothing happens if there is none of that name. A graph that has aliases needs `withAliases`.",
+            &[
+                ("name", Type::String),
+                ("ifPresent", Type::Boolean),
+                ("withAliases", Type::Boolean),
+            ],
             1,
-            |database, by, arguments| match database.drop_graph_by(&text(arguments, 0), by) {
+            |database, by, arguments| match database.remove_graph(
+                &database.graph_name(&text(arguments, 0)),
+                is_true(arguments, 2),
+                by,
+            ) {
                 Err(DatabaseError::NoSuchGraph { .. }) if is_true(arguments, 1) => Ok(()),
                 dropped => dropped,
             },
@@ -70,6 +78,7 @@ pub(crate) fn register(database: &Arc<Database>) {
     for procedure in procedures
         .into_iter()
         .chain(others)
+        .chain(crate::aliases::procedures(database))
         .chain(crate::backup::procedures::all(database))
     {
         database.engine().register_procedure(procedure);

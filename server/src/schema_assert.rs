@@ -103,9 +103,8 @@ fn assert(
     missing.extend(wanted(&arguments[1], true)?);
     let (caller, ending) = (context.caller, (context.ending)());
     let graph = database
-        .graph(caller.origin.database())
-        .ok()
-        .filter(|graph| context.read.is_of(graph) && !context.read.has_own_writes());
+        .graph_behind(context.read)
+        .filter(|_| !context.read.has_own_writes());
     let graph = graph.ok_or_else(|| RuntimeError::argument("apoc.schema.assert() changes the graph of the session, in a transaction that has not written"))?;
     let commit = CommitInfo {
         actor: caller.actor.clone(),

@@ -21,6 +21,8 @@ pub enum Kind {
     Data = 3,
     /// An import was stopped by its rejects.
     Rejects = 4,
+    /// A check of a release has had too little to go by.
+    Inconclusive = 5,
     /// The user interrupted it.
     Interrupted = 130,
 }
@@ -177,6 +179,8 @@ impl From<DatabaseError> for Failure {
             DatabaseError::NoSuchGraph { .. }
             | DatabaseError::GraphExists { .. }
             | DatabaseError::BadName { .. }
+            | DatabaseError::IsAlias { .. }
+            | DatabaseError::HasAliases { .. }
             | DatabaseError::NoTime
             | DatabaseError::TooShort => Kind::Request,
             _ => Kind::Data,

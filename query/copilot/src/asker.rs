@@ -15,7 +15,7 @@ use retrograph_graph::{CommitInfo, Graph};
 use retrograph_receipt::ReceiptId;
 use retrograph_server::Database;
 
-use crate::{failed, refused};
+use crate::refused;
 
 /// The most rows of an answer.
 pub(crate) const ROWS_MAX: usize = 10_000;
@@ -34,12 +34,10 @@ pub(crate) struct Asker<'a, 'c> {
 impl<'a, 'c> Asker<'a, 'c> {
     pub fn new(database: &'a Database, context: &'a CallContext<'c>) -> Result<Self, QueryError> {
         let graph = database
-            .graph(context.caller.origin.database())
-            .map_err(failed)?;
-        let group = database
-            .group_number(&graph)
-            .filter(|_| context.read.is_of(&graph));
-        let group = group.ok_or_else(|| {
+            .graph_behind(context.read)
+            .filter(|graph| !Arc::ptr_eq(graph, database.system_graph()));
+        let found = graph.and_then(|graph| Some((database.group_number(&graph)?, graph)));
+        let (group, graph) = found.ok_or_else(|| {
             refused("questions are about the graph of the session, which cannot be `system`")
         })?;
         // The queries that follow would see neither of these.

@@ -65,7 +65,7 @@ pub(crate) fn register(
             needs,
             body: Arc::new(move |context, values, sink| {
                 let database = weak.upgrade().ok_or_else(|| refused("the database is closed"))?;
-                let graph = database.graph(context.caller.origin.database()).ok().filter(|graph| context.read.is_of(graph));
+                let graph = database.graph_behind(context.read).filter(|graph| !Arc::ptr_eq(graph, database.system_graph()));
                 let Some((group, graph)) = graph.and_then(|graph| Some((database.group_number(&graph)?, graph))) else {
                     return Err(refused("materialised views belong to the graph of the session, which cannot be `system`"));
                 };

@@ -91,8 +91,12 @@ impl UserAuthorizer {
     }
 
     fn on(&self, graph: &str) -> Self {
-        Self::new(&self.principal, &self.directory, graph.into())
-            .for_statements(None, self.purpose.clone())
+        Self::new(
+            &self.principal,
+            &self.directory,
+            self.directory.database().graph_name(graph),
+        )
+        .for_statements(None, self.purpose.clone())
     }
 
     /// The user as they are now.
@@ -185,6 +189,14 @@ impl UserAuthorizer {
             true => decided.standing_grounds(),
             false => Ok(Vec::new()),
         }
+    }
+
+    /// Whether the user may reach the graph by its name. A graph on standby is for administrators, because its policies are
+    /// not those in force.
+    #[must_use]
+    pub fn may_name_graph(&self) -> bool {
+        let found = self.directory.database().resolve(&self.graph);
+        !found.is_some_and(|found| found.is_standby) || self.rights().administers
     }
 
     fn has_private(&self) -> bool {
@@ -414,10 +426,9 @@ impl Authorizer for UserAuthorizer {
     }
 
     fn is_restricted_on(&self, database: &str) -> bool {
-        let is_unknown = self
-            .directory
-            .snapshot()
-            .is_ok_and(|snapshot| !snapshot.has_graph(database));
+        let is_unknown = self.directory.snapshot().is_ok_and(|snapshot| {
+            !snapshot.has_graph(&self.directory.database().graph_name(database))
+        });
         let view = || self.on(database).view(&ViewRequest::READING);
         !is_unknown && !view().is_ok_and(|restriction| restriction.visibility.is_none())
     }
@@ -425,7 +436,7 @@ impl Authorizer for UserAuthorizer {
     fn may_see(&self, database: &str) -> bool {
         let graph = self.on(database);
         let may = |action| matches!(graph.decide(&[action]), Ok(Decision::Allow));
-        Action::ALL.into_iter().any(may)
+        Action::ALL.into_iter().any(may) && graph.may_name_graph()
     }
 
     fn rights(&self) -> Rights {

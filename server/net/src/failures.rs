@@ -86,7 +86,10 @@ pub fn of_database(error: &DatabaseError) -> Failure {
         DatabaseError::NoSuchGraph { .. } | DatabaseError::BadName { .. } => {
             ErrorCode::GraphNotFound
         }
-        DatabaseError::NoTime | DatabaseError::TooShort => ErrorCode::ArgumentError,
+        DatabaseError::NoTime
+        | DatabaseError::TooShort
+        | DatabaseError::IsAlias { .. }
+        | DatabaseError::HasAliases { .. } => ErrorCode::ArgumentError,
         DatabaseError::Residency(_) => ErrorCode::Forbidden,
         _ => ErrorCode::Unavailable,
     };

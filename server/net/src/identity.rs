@@ -322,7 +322,7 @@ impl Identity {
     /// Whether a transaction may be opened on a graph. On the graph `system` everybody may: who they are, which
     /// graphs there are and their own password are asked about there, and each statement is decided on by itself.
     pub(crate) fn may_open(&self, graph: &Arc<str>) -> Result<(), Failure> {
-        self.surely(|| match self.may_use(graph) {
+        self.surely(|| match self.is_granted(graph) {
             Err(failure) if &**graph == SYSTEM && failure.code == ErrorCode::Forbidden => Ok(()),
             result => result,
         })
@@ -330,6 +330,28 @@ impl Identity {
 
     /// Whether anything may be done with a graph, so that its name may be told.
     pub(crate) fn may_use(&self, graph: &Arc<str>) -> Result<(), Failure> {
+        self.is_granted(graph)?;
+        self.may_name(graph)
+    }
+
+    /// Refuses a graph on standby to all but administrators.
+    pub(crate) fn may_name(&self, graph: &Arc<str>) -> Result<(), Failure> {
+        match self
+            .authorizer(graph)
+            .is_none_or(|user| user.may_name_graph())
+        {
+            true => Ok(()),
+            false => Err(Failure::new(
+                ErrorCode::Forbidden,
+                format!(
+                    "graph `{graph}` is on standby for a release, and only administrators may name it; SHOW ALIASES FOR DATABASES lists the names in service"
+                ),
+            )),
+        }
+    }
+
+    /// Whether some action on a graph is granted.
+    pub(crate) fn is_granted(&self, graph: &Arc<str>) -> Result<(), Failure> {
         let Self::User {
             principal,
             directory,

@@ -388,19 +388,18 @@ impl Targets {
                 (graph, Some(AsOf::Time(instant)))
             }
         };
-        let graph_name: Arc<str> = graph_name.into();
-        identity.may_open(&graph_name)?;
         let database = &self.shared.database;
-        let mut graph = database.graph(&graph_name);
-        if let (true, Err(DatabaseError::NoSuchGraph { .. })) = (database.is_member(), &graph) {
+        if database.is_member() && graph_name != SYSTEM && database.resolve(graph_name).is_none() {
             // It may just have been made, at another member.
-            if let Ok(()) = database
-                .graph(SYSTEM)
-                .map(|system| drop(database.catch_up(&system)))
-            {
-                graph = database.graph(&graph_name);
-            }
+            let _ = database.catch_up(database.system_graph());
         }
+        let (given, graph_name) = (graph_name, database.graph_name(graph_name));
+        identity.may_open(&graph_name)?;
+        // A client that came by an alias goes on, even if the alias has been switched since.
+        if *graph_name == *given {
+            identity.may_name(&graph_name)?;
+        }
+        let graph = database.graph(&graph_name);
         let found = match graph {
             Ok(graph) => Found::Here(Target {
                 is_system: &*graph_name == SYSTEM,
@@ -445,29 +444,30 @@ impl Targets {
     }
 
     fn home(&self, identity: &Identity) -> Result<String, Failure> {
-        let default = self.shared.database.default_graph();
-        if let Some(name) = &default
-            && identity.may_use(name).is_ok()
-        {
+        let database = &self.shared.database;
+        let default = database.default_graph();
+        let may_use = |name: &str| identity.is_granted(&database.graph_name(name)).is_ok();
+        if let Some(name) = default.as_ref().filter(|name| may_use(name)) {
             return Ok(name.to_string());
         }
-        if default.is_none() && self.has_usual() && identity.may_use(&USUAL.into()).is_ok() {
+        if default.is_none() && self.has_usual() && may_use(USUAL) {
             return Ok(USUAL.to_owned());
         }
-        let graphs = self
-            .shared
-            .database
-            .graphs()
+        // Drivers remember the name, so it has to be one that follows a release.
+        let graphs = database
+            .names_in_service()
             .map_err(|error| failures::of_database(&error))?;
-        let usable = graphs.iter().map(|graph| Arc::clone(&graph.name));
-        let usable = identity.usable(usable.collect());
+        let usable = graphs
+            .iter()
+            .filter(|[graph, _]| identity.is_granted(graph).is_ok());
+        let usable = Vec::from_iter(usable.map(|[_, name]| Arc::clone(name)));
         match (usable.as_slice(), &default) {
             ([only], _) => Ok(only.to_string()),
             // Why it may not be used is told when it is.
             ([], Some(name)) => Ok(name.to_string()),
             ([], None) if !graphs.is_empty() => {
                 // One whose login has ended is told that, and not that they may do nothing.
-                let refused = graphs.iter().map(|graph| identity.may_use(&graph.name));
+                let refused = graphs.iter().map(|[graph, _]| identity.is_granted(graph));
                 let ended = refused
                     .filter_map(Result::err)
                     .find(|failure| failure.code != ErrorCode::Forbidden);

@@ -64,6 +64,6 @@ impl Database {
                 });
             }
         }
-        self.make_from(&backup, name, to, moment, by)
+        self.make_from(&backup, [name, to], moment, false, by)
     }
 }

@@ -11,11 +11,11 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::entry::LEVEL;
 use retrograph_graph::graph::CanApply;
-use retrograph_graph::rows::meta::POLICY_FORMAT;
+use retrograph_graph::rows::meta::{POLICY_FORMAT, STORE_FORMAT, TURN_FORMAT};
 
-use crate::RegistryError;
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
+use crate::registry::{self, RegistryError};
 
 /// The lowest level at which formats can be held. Graphs use all up to it without asking the operator.
 pub(crate) const LEVEL_MIN: u32 = 5;
@@ -81,7 +81,50 @@ fn write_level(directory: &Path, name: &str, level: Option<u32>) -> Result<(), D
     written.map_err(|error| DataDirError::io("write", &path, error))
 }
 
+/// What this program does to the store of a graph by opening it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FormatChange {
+    /// The graph.
+    pub graph: Arc<str>,
+    /// The format that its store had on disk.
+    pub stored: u32,
+    /// The format after this program has opened it.
+    pub opened: u32,
+}
+
 impl Database {
+    /// For a database that is [only read](Self::open_to_read): the formats of its graphs, and those that they would get from a
+    /// server that holds formats back at `level`. Graphs on other members are left out.
+    ///
+    /// # Errors
+    /// A graph cannot be opened.
+    pub fn format_changes(&self, level: Option<u32>) -> Result<Vec<FormatChange>, DatabaseError> {
+        for info in self.graphs()? {
+            match self.graph(&info.name) {
+                Ok(_) | Err(DatabaseError::Elsewhere { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let parents = registry::sharing_parents(&self.engine, self.system.graph())?;
+        let mut changes = Vec::new();
+        for (name, group) in self.open_groups() {
+            let is_parent = self
+                .group_named(&name)
+                .is_ok_and(|id| parents.contains(&id));
+            let turns = level.is_none_or(|level| level >= TURN_FORMAT)
+                && group.graph().shares_key(is_parent);
+            let stored = group.stored_format.unwrap_or(STORE_FORMAT);
+            let opened = stored.max(if turns { TURN_FORMAT } else { STORE_FORMAT });
+            changes.push(FormatChange {
+                graph: name,
+                stored,
+                opened,
+            });
+        }
+        changes.sort_by(|one, other| one.graph.cmp(&other.graph));
+        Ok(changes)
+    }
+
     /// Holds back formats above a level in a data directory that nobody has open, so that the program before can still
     /// open it; `None` releases them. In a cluster one member that holds them back does so for all.
     ///

@@ -120,6 +120,33 @@ pub enum DatabaseError {
         "policies and residency rules need format 7: upgrade all members, and start them without --format-level"
     )]
     PolicyFormatHeld,
+    /// An alias or a graph on standby is to be made, which some member would ignore.
+    #[error(
+        "aliases and releases need format 10: upgrade all members, and start them without --format-level"
+    )]
+    AliasFormatHeld,
+    /// There is no such alias.
+    #[error("there is no alias `{0}`; SHOW ALIASES FOR DATABASES lists them")]
+    NoSuchAlias(Arc<str>),
+    /// There is such an alias already.
+    #[error("there is an alias `{0}` already")]
+    AliasExists(Arc<str>),
+    /// An alias is given where a graph's own name is needed.
+    #[error("`{alias}` is an alias; name the graph itself, which is `{graph}`")]
+    IsAlias {
+        /// The alias.
+        alias: Arc<str>,
+        /// Its graph.
+        graph: Arc<str>,
+    },
+    /// A graph that has aliases is to be dropped without them.
+    #[error("graph `{graph}` has aliases ({}); drop them first, or use DROP DATABASE … CASCADE ALIASES", aliases.join(", "))]
+    HasAliases {
+        /// The graph.
+        graph: Arc<str>,
+        /// Its aliases.
+        aliases: Vec<Arc<str>>,
+    },
     /// There is such a graph already.
     #[error("there is a graph `{name}` already")]
     GraphExists {

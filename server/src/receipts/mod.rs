@@ -27,6 +27,7 @@ mod rows;
 mod sealed;
 mod signing;
 mod spend;
+mod traffic;
 mod values;
 
 use std::sync::Arc;
@@ -72,6 +73,7 @@ pub use replay::{Difference, Replay, ReplayError, Verdict};
 use sealed::Sealing;
 pub use sealed::Withheld;
 pub use spend::spend_of;
+pub use traffic::{RecordedRequest, Traffic};
 pub use values::{read_parameters, write as write_output, write_parameters};
 
 /// Within how many seconds a promise is to be kept: enough for another leader to be elected.

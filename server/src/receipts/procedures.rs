@@ -157,12 +157,8 @@ pub(super) fn ledger_of(
     if let Ok(graph) = context.read.graph_for("the ledger") {
         return Ok(Arc::clone(graph));
     }
-    let groups = database.groups.lock();
-    let found = groups
-        .values()
-        .find(|group| context.read.is_of(group.graph()));
     let gone = || RuntimeError::argument("the graph is not on this member any more");
-    Ok(Arc::clone(found.ok_or_else(gone)?.graph()))
+    Ok(database.graph_behind(context.read).ok_or_else(gone)?)
 }
 
 /// Whether a caller may see the receipts of everybody. The questions of others may quote data that a policy hides.

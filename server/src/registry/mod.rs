@@ -7,6 +7,8 @@
 //!                                                began, in a cluster, until somebody chose those that are to hold it;
 //!                                                for how many microseconds history is kept, if not for ever; what share of answers is stated, and whether a query fails
 //!                                                without; from which group it was forked, and the last version of that
+//! (:Graph {standby, frozen})                    whether only administrators may name it, and why it takes no commits
+//! (:Alias {name, group})                         another name of the graph of a group
 //! (:DroppedGraph {name, group})                  one that was, whose files may still be there, or is not whole yet
 //! (:LastGroup {group})                           the highest group ever given: none is used again
 //! (:Member {id, address, region, drained})       a member of the cluster, where the others reach it, and whether it is
@@ -248,7 +250,7 @@ impl RegistryError {
 
 /// Every graph but `system`, by name.
 pub(crate) fn list(system: &Arc<Graph>) -> Result<Vec<GraphInfo>, RegistryError> {
-    list_in(system, system.read_latest())
+    list_in(system, &system.read_latest())
 }
 
 impl GraphInfo {
@@ -257,15 +259,15 @@ impl GraphInfo {
     /// # Errors
     /// The system graph cannot be read at that version.
     pub fn all_at(system: &Arc<Graph>, version: Version) -> Result<Vec<Self>, RegistryError> {
-        list_in(system, system.read_at(version)?)
+        list_in(system, &system.read_at(version)?)
     }
 }
 
-fn list_in(system: &Arc<Graph>, read: GraphRead) -> Result<Vec<GraphInfo>, RegistryError> {
-    let keys = [NAME, GROUP, INCARNATION, CREATED].map(|name| key(&read, name));
+fn list_in(system: &Arc<Graph>, read: &GraphRead) -> Result<Vec<GraphInfo>, RegistryError> {
+    let keys = [NAME, GROUP, INCARNATION, CREATED].map(|name| key(read, name));
     let mut graphs = Vec::new();
-    for node in nodes(&read, LABEL)? {
-        graphs.push(info(system, &read, node, keys)?);
+    for node in nodes(read, LABEL)? {
+        graphs.push(info(system, read, node, keys)?);
     }
     graphs.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(graphs)
@@ -492,7 +494,7 @@ pub(crate) fn add_fork(
     system: &Arc<Graph>,
     info: &GraphInfo,
     origin: Option<(GroupId, Version)>,
-    own_since: u64,
+    (own_since, is_standby): (u64, bool),
     (inheritance, residency): (&policies::Inheritance, &[Arc<str>]),
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
@@ -500,7 +502,7 @@ pub(crate) fn add_fork(
         |number: Option<u64>| number.map_or(Value::Null, |number| Value::Int(number.cast_signed()));
     let text = "MATCH (reserved:DroppedGraph {group: $group}) DELETE reserved \
                 WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
-                CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, \
+                CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, standby: $standby, \
                                 created: $created, members: parent.members, residency: $residency, parent: $parent, forkedAt: $version, \
                                 retention: parent.retention, hotRetention: parent.hotRetention, coldStore: parent.coldStore, receipts: parent.receipts, \
                                 receiptsRequired: parent.receiptsRequired}) \
@@ -509,6 +511,14 @@ pub(crate) fn add_fork(
     let parameters = [
         ("incarnation", number(Some(info.incarnation))),
         ("ownSince", number(Some(own_since))),
+        (
+            "standby",
+            if is_standby {
+                Value::Bool(true)
+            } else {
+                Value::Null
+            },
+        ),
         ("residency", holders::regions_value(residency)),
         ("name", Value::String(Arc::clone(&info.name))),
         ("group", Value::Int(info.group.cast_signed())),
@@ -557,7 +567,7 @@ pub(crate) fn common_version(
     }))
 }
 
-/// Takes a graph off the list, with what was granted on it: another one of that name begins with nothing.
+/// Takes a graph off the list, with its aliases and what was granted on it: another one of that name begins with nothing.
 pub(crate) fn remove(
     engine: &Engine,
     system: &Arc<Graph>,
@@ -566,6 +576,7 @@ pub(crate) fn remove(
 ) -> Result<(), RegistryError> {
     let text = "MATCH (g:Graph {name: $name}) WHERE NOT EXISTS { (:Hold {group: $group, state: 'active'}) } \
                 CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
+                CALL () { MATCH (a:Alias {group: $group}) DELETE a } \
                 DETACH DELETE g \
                 CREATE (:DroppedGraph {name: $name, group: $group}) \
                 WITH count(*) AS dropped WHERE dropped > 0 \

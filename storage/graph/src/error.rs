@@ -369,7 +369,7 @@ pub enum CommitError {
         /// Why, and what to do.
         reason: String,
     },
-    /// The log does not take entries, because it is closed. Nothing was written.
+    /// The log is closed, or the graph is frozen. Nothing was written.
     #[error("the commit was refused, nothing was written: {reason}")]
     Refused {
         /// What the log said.

@@ -69,7 +69,12 @@ pub struct GraphOptions {
     pub ignores_tier_changes: bool,
     /// Seals and opens personal properties. Without it, whatever needs one of their values fails.
     pub subject_keys: Option<Arc<dyn SubjectKeys>>,
+    /// Asked before each commit gets its version.
+    pub freeze: Option<Freeze>,
 }
+
+/// Says why the graph takes no commits at present, if it takes none. Receipts are still recorded.
+pub type Freeze = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 /// By how much another member's clock may be ahead of this one's, in microseconds.
 const CLOCK_OFFSET_MAX: i64 = 500_000;
@@ -122,6 +127,7 @@ impl Default for GraphOptions {
             cold: None,
             ignores_tier_changes: false,
             subject_keys: None,
+            freeze: None,
         }
     }
 }

@@ -70,6 +70,7 @@ pub use schema::{catalog, index as rule, index_build as build, vector};
 pub use store::blocks::BLOCK_IDS;
 pub use store::encoding::record::{ElementState, set_property};
 pub use store::holds::Hold;
+pub use store::migration::stored_format;
 pub use store::statistics::{Estimates, IndexEstimate};
 pub use store::{cold, encoding, kv, rows, statistics};
 pub use transaction::retry_queue::{Attempts, IsOver, Wants};

@@ -48,7 +48,7 @@ impl Call<'_, '_> {
 
     /// The graph that the first argument names.
     pub fn graph(&self) -> Result<GraphInfo, QueryError> {
-        let name = self.arguments.text(0)?;
+        let name = self.database.graph_name(&self.arguments.text(0)?);
         let found = self
             .database
             .graphs()

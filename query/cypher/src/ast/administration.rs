@@ -61,6 +61,8 @@ pub enum AdministrationCommand {
     CreateDatabase(CreateDatabase),
     /// `DROP DATABASE …`.
     DropDatabase(DropDatabase),
+    /// `CREATE | ALTER | DROP ALIAS …`.
+    Alias(AliasCommand),
     /// `FORK GRAPH …`.
     ForkGraph(ForkGraph),
     /// `GRANT ROLES … TO …`.
@@ -181,15 +183,50 @@ pub struct CreateDatabase {
     pub waits: bool,
 }
 
-/// `DROP DATABASE name [IF EXISTS] [WAIT | NOWAIT]`.
+/// `DROP DATABASE name [IF EXISTS] [RESTRICT | CASCADE ALIASES] [WAIT | NOWAIT]`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct DropDatabase {
     /// The name of the graph.
     pub name: NameOrParameter,
     /// Do nothing if there is none.
     pub if_exists: bool,
+    /// `CASCADE ALIASES`: the aliases of the graph are dropped with it.
+    pub drops_aliases: bool,
     /// `WAIT`: the statement answers with a row.
     pub waits: bool,
+}
+
+/// A statement about an alias, which is a second name of a graph.
+#[derive(Clone, PartialEq, Debug)]
+pub struct AliasCommand {
+    /// The name of the alias.
+    pub name: NameOrParameter,
+    /// What happens to it.
+    pub change: AliasChange,
+}
+
+/// What happens to an alias.
+#[derive(Clone, PartialEq, Debug)]
+pub enum AliasChange {
+    /// `CREATE [OR REPLACE] ALIAS name [IF NOT EXISTS] FOR DATABASE target`.
+    Create {
+        /// The graph that it stands for.
+        target: NameOrParameter,
+        /// What happens if there is such an alias.
+        existing: OnExisting,
+    },
+    /// `ALTER ALIAS name [IF EXISTS] SET DATABASE TARGET target`.
+    Alter {
+        /// The graph that it stands for from now on.
+        target: NameOrParameter,
+        /// Do nothing if there is no such alias.
+        if_exists: bool,
+    },
+    /// `DROP ALIAS name [IF EXISTS] FOR DATABASE`.
+    Drop {
+        /// Do nothing if there is no such alias.
+        if_exists: bool,
+    },
 }
 
 /// `FORK GRAPH name [AS OF moment] AS to`.

@@ -289,6 +289,8 @@ pub enum ShowSubject {
     Budgets,
     /// `HOLDS`.
     Holds,
+    /// `ALIASES FOR DATABASES`, or `ALIAS name FOR DATABASE`.
+    Aliases(Option<Identifier>),
     /// `[MATERIALIZED] VIEWS`.
     Views,
     /// `CURRENT USER`.

@@ -1,9 +1,9 @@
-//! `CREATE DATABASE`, `DROP DATABASE` and `FORK GRAPH`: what Neo4j calls a database is a graph here.
+//! `CREATE DATABASE`, `DROP DATABASE`, `FORK GRAPH` and aliases: what Neo4j calls a database is a graph here.
 
 use super::{Parser, Result};
 use crate::ast::{
-    AdministrationCommand, CreateDatabase, DropDatabase, ExpressionKind, ForkGraph, Identifier,
-    NameOrParameter, OnExisting,
+    AdministrationCommand, AliasChange, AliasCommand, CreateDatabase, DropDatabase, ExpressionKind,
+    ForkGraph, Identifier, NameOrParameter, OnExisting, ShowSubject,
 };
 use crate::diagnostic::Diagnostic;
 use crate::keyword::Keyword;
@@ -16,16 +16,16 @@ impl Parser<'_> {
         if is_create && self.peek(2) == TokenKind::Equal {
             return Ok(None);
         }
-        if is_create || self.is_keyword(Keyword::Drop) {
-            for other in ["COMPOSITE", "ALIAS"] {
-                let is_other = self.is_word_at(1, other)
-                    && (other == "ALIAS" || self.is_word_at(2, "DATABASE"));
-                if is_other {
-                    return Err(self
-                        .refused("graphs have one name, and none is made of others")
-                        .help("`CREATE DATABASE name` makes a graph"));
-                }
-            }
+        if (is_create || self.is_keyword(Keyword::Drop))
+            && self.is_word_at(1, "COMPOSITE")
+            && self.is_word_at(2, "DATABASE")
+        {
+            return Err(self
+                .refused("no graph is made of others")
+                .help("`CREATE DATABASE name` makes a graph"));
+        }
+        if let Some(command) = self.alias_command()? {
+            return Ok(Some(AdministrationCommand::Alias(command)));
         }
         if self.is_keyword(Keyword::Drop) && self.is_word_at(1, "DATABASE") {
             self.advance();
@@ -48,16 +48,7 @@ impl Parser<'_> {
             self.advance();
         }
         let name = self.database_name()?;
-        let mut existing = match replaces {
-            true => OnExisting::Replace,
-            false => OnExisting::Fail,
-        };
-        if self.is_keyword(Keyword::If) && !replaces {
-            self.advance();
-            self.expect_keyword(Keyword::Not)?;
-            self.expect_keyword(Keyword::Exists)?;
-            existing = OnExisting::Keep;
-        }
+        let existing = self.on_existing_database(replaces)?;
         self.database_options()?;
         let waits = self.waits()?;
         Ok(Some(AdministrationCommand::CreateDatabase(
@@ -69,14 +60,82 @@ impl Parser<'_> {
         )))
     }
 
+    fn on_existing_database(&mut self, replaces: bool) -> Result<OnExisting> {
+        if replaces {
+            return Ok(OnExisting::Replace);
+        }
+        if !self.eat_keyword(Keyword::If) {
+            return Ok(OnExisting::Fail);
+        }
+        self.expect_keyword(Keyword::Not)?;
+        self.expect_keyword(Keyword::Exists)?;
+        Ok(OnExisting::Keep)
+    }
+
+    /// The command on an alias that starts here, if one does.
+    fn alias_command(&mut self) -> Result<Option<AliasCommand>> {
+        let (is_create, is_drop) = (
+            self.is_keyword(Keyword::Create),
+            self.is_keyword(Keyword::Drop),
+        );
+        let replaces =
+            is_create && self.keyword_at(1) == Some(Keyword::Or) && self.is_word_at(2, "REPLACE");
+        let words = if replaces { 4 } else { 2 };
+        if !((is_create || is_drop || self.is_word_at(0, "ALTER"))
+            && self.is_word_at(words - 1, "ALIAS"))
+        {
+            return Ok(None);
+        }
+        for _ in 0..words {
+            self.advance();
+        }
+        let name = self.database_name()?;
+        let change = if is_create {
+            let existing = self.on_existing_database(replaces)?;
+            self.expect_word("FOR")?;
+            self.expect_word("DATABASE")?;
+            let target = self.database_name()?;
+            AliasChange::Create { target, existing }
+        } else if is_drop {
+            let if_exists = self.if_exists()?;
+            self.expect_word("FOR")?;
+            self.expect_word("DATABASE")?;
+            AliasChange::Drop { if_exists }
+        } else {
+            let if_exists = self.if_exists()?;
+            for word in ["SET", "DATABASE", "TARGET"] {
+                self.expect_word(word)?;
+            }
+            let target = self.database_name()?;
+            AliasChange::Alter { target, if_exists }
+        };
+        if self.is_word_at(0, "AT") || self.is_word_at(0, "PROPERTIES") {
+            return Err(
+                self.refused("an alias names a graph of this database, and has no properties")
+            );
+        }
+        Ok(Some(AliasCommand { name, change }))
+    }
+
+    /// What follows `SHOW ALIASES` or `SHOW ALIAS`.
+    pub(super) fn shown_aliases(&mut self) -> Result<ShowSubject> {
+        let mut name = None;
+        if !self.is_word_at(0, "FOR") || self.is_word_at(1, "FOR") {
+            name = Some(self.identifier("`FOR DATABASES`, or the name of an alias")?);
+        }
+        self.expect_word("FOR")?;
+        if !self.eat_word("DATABASES") {
+            self.expect_word("DATABASE")?;
+        }
+        Ok(ShowSubject::Aliases(name))
+    }
+
     fn drop_database(&mut self) -> Result<AdministrationCommand> {
         let name = self.database_name()?;
         let if_exists = self.if_exists()?;
-        if !self.eat_word("RESTRICT") && self.eat_word("CASCADE") {
-            // There are no aliases that could go with it.
-            if !self.eat_word("ALIASES") {
-                self.expect_word("ALIAS")?;
-            }
+        let drops_aliases = !self.eat_word("RESTRICT") && self.eat_word("CASCADE");
+        if drops_aliases && !self.eat_word("ALIASES") {
+            self.expect_word("ALIAS")?;
         }
         if self.is_word_at(0, "DUMP") {
             return Err(self
@@ -90,6 +149,7 @@ impl Parser<'_> {
         Ok(AdministrationCommand::DropDatabase(DropDatabase {
             name,
             if_exists,
+            drops_aliases,
             waits,
         }))
     }

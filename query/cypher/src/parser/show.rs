@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 23] = [
+const SUBJECTS: [&str; 24] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -20,6 +20,7 @@ const SUBJECTS: [&str; 23] = [
     "TRANSACTIONS",
     "DATABASES",
     "DATABASE",
+    "ALIASES",
     "SERVERS",
     "SETTINGS",
     "RECEIPTS",
@@ -156,6 +157,9 @@ impl Parser<'_> {
         }
         if self.eat_any(&["SERVERS", "SERVER"]) {
             return Ok(ShowSubject::Servers);
+        }
+        if self.eat_any(&["ALIASES", "ALIAS"]) {
+            return self.shown_aliases();
         }
         if self.eat_word("DATABASES") {
             return Ok(ShowSubject::Databases);

@@ -5,8 +5,8 @@ use std::fmt::{self, Display, Formatter};
 use super::name::{Name, ParameterName};
 use super::{optional, separated};
 use crate::ast::{
-    AdministrationCommand, NameOrParameter, OnExisting, PrivilegeGrant, PrivilegesAs, PrivilegesOf,
-    RoleAssignment, UserSettings,
+    AdministrationCommand, AliasChange, AliasCommand, NameOrParameter, OnExisting, PrivilegeGrant,
+    PrivilegesAs, PrivilegesOf, RoleAssignment, UserSettings,
 };
 
 /// Words that mean something between SHOW and the end of what is shown.
@@ -46,8 +46,14 @@ pub(super) fn command(f: &mut Formatter<'_>, command: &AdministrationCommand) ->
         AdministrationCommand::DropDatabase(drop) => {
             write!(f, "DROP DATABASE {}", drop.name)?;
             if_exists(f, drop.if_exists)?;
+            f.write_str(if drop.drops_aliases {
+                " CASCADE ALIASES"
+            } else {
+                ""
+            })?;
             f.write_str(if drop.waits { " WAIT" } else { "" })
         }
+        AdministrationCommand::Alias(command) => alias(f, command),
         AdministrationCommand::ForkGraph(fork) => {
             write!(f, "FORK GRAPH {}", fork.name)?;
             optional(f, " AS OF ", fork.moment.as_ref())?;
@@ -109,6 +115,30 @@ pub(super) fn command(f: &mut Formatter<'_>, command: &AdministrationCommand) ->
         AdministrationCommand::Revoke(grant) => {
             f.write_str("REVOKE")?;
             privilege(f, grant, "FROM")
+        }
+    }
+}
+
+fn alias(f: &mut Formatter<'_>, AliasCommand { name, change }: &AliasCommand) -> fmt::Result {
+    match change {
+        AliasChange::Create { target, existing } => {
+            created(f, "ALIAS", name, *existing)?;
+            write!(f, " FOR DATABASE {target}")
+        }
+        AliasChange::Alter {
+            target,
+            if_exists: condition,
+        } => {
+            write!(f, "ALTER ALIAS {name}")?;
+            if_exists(f, *condition)?;
+            write!(f, " SET DATABASE TARGET {target}")
+        }
+        AliasChange::Drop {
+            if_exists: condition,
+        } => {
+            write!(f, "DROP ALIAS {name}")?;
+            if_exists(f, *condition)?;
+            f.write_str(" FOR DATABASE")
         }
     }
 }

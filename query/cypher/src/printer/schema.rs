@@ -183,6 +183,8 @@ fn subject(f: &mut Formatter<'_>, subject: &ShowSubject) -> fmt::Result {
         ShowSubject::Policies => f.write_str("SHOW POLICIES"),
         ShowSubject::Budgets => f.write_str("SHOW BUDGETS"),
         ShowSubject::Holds => f.write_str("SHOW HOLDS"),
+        ShowSubject::Aliases(None) => f.write_str("SHOW ALIASES FOR DATABASES"),
+        ShowSubject::Aliases(Some(name)) => write!(f, "SHOW ALIAS {} FOR DATABASE", Name(name)),
         ShowSubject::Views => f.write_str("SHOW VIEWS"),
         ShowSubject::CurrentUser => f.write_str("SHOW CURRENT USER"),
         ShowSubject::Users => f.write_str("SHOW USERS"),

@@ -6,7 +6,7 @@ use retrograph_cypher::ast::*;
 use super::{Generator, STRINGS};
 
 pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
-    let command = match g.below(18) {
+    let command = match g.below(19) {
         0 => AdministrationCommand::CreateUser(CreateUser {
             name: name(g),
             existing: existing(g),
@@ -57,6 +57,7 @@ pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
         10 => AdministrationCommand::DropDatabase(DropDatabase {
             name: name(g),
             if_exists: g.flip(),
+            drops_aliases: g.flip(),
             waits: g.flip(),
         }),
         11 => AdministrationCommand::ForkGraph(ForkGraph {
@@ -86,6 +87,22 @@ pub(super) fn statement(g: &mut Generator<'_>) -> Administration {
             name: name(g),
             if_exists: g.flip(),
         },
+        17 => AdministrationCommand::Alias(AliasCommand {
+            name: name(g),
+            change: match g.below(3) {
+                0 => AliasChange::Create {
+                    target: name(g),
+                    existing: existing(g),
+                },
+                1 => AliasChange::Alter {
+                    target: name(g),
+                    if_exists: g.flip(),
+                },
+                _ => AliasChange::Drop {
+                    if_exists: g.flip(),
+                },
+            },
+        }),
         _ => AdministrationCommand::Revoke(grant(g)),
     };
     Administration {

@@ -695,7 +695,8 @@ impl<'b> Generator<'b> {
             3 => ShowSubject::Procedures {
                 executable: self.maybe(executable),
             },
-            4 | 5 => ShowSubject::Transactions,
+            4 => ShowSubject::Transactions,
+            5 => ShowSubject::Aliases(self.maybe(Self::name)),
             6 => ShowSubject::TerminateTransactions,
             7 => ShowSubject::Databases,
             8 => ShowSubject::Database(self.name()),

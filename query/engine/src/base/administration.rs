@@ -3,7 +3,7 @@
 //! The engine keeps no users. Whoever does registers procedures, which people may call as well; a statement is a call
 //! of one of them. This module holds the names by which the two know each other.
 
-use retrograph_cypher::ast::{Administered, AdministrationCommand, Privilege};
+use retrograph_cypher::ast::{Administered, AdministrationCommand, AliasChange, Privilege};
 use retrograph_cypher::ast::{PolicyChange, PrivilegeVerb};
 use retrograph_cypher::{Detail, Diagnostic, Span};
 
@@ -32,6 +32,11 @@ pub(crate) fn procedure(command: &AdministrationCommand) -> &'static str {
         Command::CreateDatabase(_) => "graph.create",
         Command::DropDatabase(_) => "graph.drop",
         Command::ForkGraph(_) => "graph.fork",
+        Command::Alias(alias) => match alias.change {
+            AliasChange::Create { .. } => "alias.create",
+            AliasChange::Alter { .. } => "alias.alter",
+            AliasChange::Drop { .. } => "alias.drop",
+        },
         Command::AssignRoles(_) => "role.assign",
         Command::UnassignRoles(_) => "role.unassign",
         Command::Grant(_) => "role.allow",

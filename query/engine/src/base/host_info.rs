@@ -64,6 +64,8 @@ pub struct Caller {
 pub struct DatabaseDescription {
     /// Its name.
     pub name: Arc<str>,
+    /// Its other names.
+    pub aliases: Vec<Arc<str>>,
     /// Whether it holds what the program knows about itself.
     pub is_system: bool,
     /// Whether it is used when a client names none.
@@ -74,6 +76,14 @@ pub struct DatabaseDescription {
     pub is_writer: bool,
     /// When it was made.
     pub created: Option<SystemTime>,
+}
+
+impl DatabaseDescription {
+    /// Whether a name is its own or one of its aliases.
+    pub(crate) fn is_named(&self, name: &str) -> bool {
+        let mut names = self.aliases.iter().chain([&self.name]);
+        names.any(|own| own.eq_ignore_ascii_case(name))
+    }
 }
 
 /// A server of the cluster that the program belongs to.

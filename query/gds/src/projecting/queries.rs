@@ -103,11 +103,7 @@ pub(super) fn project(call: &Call<'_, '_>) -> Result<Answer, QueryError> {
         config.flag("validateRelationships", true)?,
     );
     config.finish()?;
-    let graph = call
-        .database
-        .graph(call.context.caller.origin.database())
-        .ok()
-        .filter(|graph| call.context.read.is_of(graph));
+    let graph = call.database.graph_behind(call.context.read);
     let graph = graph.ok_or_else(|| refused("a projection is of the graph of the session"))?;
     let trace = Arc::new(SubjectTrace::default());
     // Both queries read one state, although commits may come between them.

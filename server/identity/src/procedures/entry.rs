@@ -34,6 +34,23 @@ impl Call<'_, '_> {
         self.context.caller.into()
     }
 
+    /// The graph that an argument names, by its own name.
+    pub(super) fn graph(&self, place: usize) -> Result<Arc<str>, QueryError> {
+        Ok(self
+            .directory
+            .database()
+            .graph_name(&self.arguments.text(place)?))
+    }
+
+    /// The same for a name or a list of names.
+    pub(super) fn graphs(&self, place: usize) -> Result<Vec<String>, QueryError> {
+        let (database, names) = (self.directory.database(), self.arguments.names(place)?);
+        Ok(names
+            .iter()
+            .map(|name| database.graph_name(name).to_string())
+            .collect())
+    }
+
     /// The user who calls, and the graph of the statement.
     ///
     /// # Errors

@@ -19,17 +19,17 @@ pub(super) fn entries() -> Vec<Entry> {
             .takes("cedar", Type::String)
             .may_take("existing", Type::String)
             .does(|call| {
-                let (name, graph, text) = (call.arguments.text(0)?, call.arguments.text(1)?, call.arguments.text(2)?);
+                let (name, graph, text) = (call.arguments.text(0)?, call.graph(1)?, call.arguments.text(2)?);
                 Ok(call.directory.create_policy(call.actor(), (&name, &graph), &text, call.arguments.existing(3)?)?)
             }),
         on_policy("policy.alter", "Replaces the text of a policy. If the new text is refused, the old one stays.")
             .takes("cedar", Type::String)
             .does(|call| {
-                let (name, graph, text) = (call.arguments.text(0)?, call.arguments.text(1)?, call.arguments.text(2)?);
+                let (name, graph, text) = (call.arguments.text(0)?, call.graph(1)?, call.arguments.text(2)?);
                 Ok(call.directory.alter_policy(call.actor(), (&name, &graph), &text)?)
             }),
         on_policy("policy.drop", "Removes a policy.").may_take("ifExists", Type::Boolean).does(|call| {
-            let (name, graph) = (call.arguments.text(0)?, call.arguments.text(1)?);
+            let (name, graph) = (call.arguments.text(0)?, call.graph(1)?);
             let dropped = call.directory.drop_policy(call.actor(), (&name, &graph));
             super::if_there(dropped, call.arguments.flag(2, false)?)
         }),

@@ -92,7 +92,7 @@ fn privileges(call: &Call<'_, '_>) -> Result<Privileges, QueryError> {
     };
     Ok(Privileges {
         roles: call.arguments.names(0)?,
-        graphs: call.arguments.names(1)?,
+        graphs: call.graphs(1)?,
         actions: parts.names(0)?,
         keys: parts.optional_names(1)?.unwrap_or_default(),
         elements: parts

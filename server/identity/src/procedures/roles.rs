@@ -54,7 +54,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .takes("actions", texts())
         .does(|call| {
             let grant = Grant {
-                graph: call.arguments.text(1)?.into(),
+                graph: call.graph(1)?,
                 actions: call.arguments.actions(2)?,
             };
             let role = call.arguments.text(0)?;
@@ -134,7 +134,7 @@ fn change(
         .takes("graph", Type::Any)
         .takes("actions", texts())
         .does(move |call| {
-            let (roles, graphs) = (call.arguments.names(0)?, call.arguments.names(1)?);
+            let (roles, graphs) = (call.arguments.names(0)?, call.graphs(1)?);
             let actions = call.arguments.actions(2)?;
             let changed = |before: Actions| how(before, actions);
             Ok(call

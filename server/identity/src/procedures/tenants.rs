@@ -109,7 +109,7 @@ pub(super) fn entries() -> Vec<Entry> {
             .takes("tenant", Type::String)
             .takes("graph", Type::String)
             .does(|call| {
-                let (tenant, graph) = (call.arguments.text(0)?, call.arguments.text(1)?);
+                let (tenant, graph) = (call.arguments.text(0)?, call.graph(1)?);
                 Ok(call.directory.assign_graph(call.actor(), &tenant, &graph)?)
             }),
         Entry::new(Needs::ADMINISTER,
@@ -122,7 +122,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .takes("actions", texts())
         .does(|call| {
             let grant = Grant {
-                graph: call.arguments.text(1)?.into(),
+                graph: call.graph(1)?,
                 actions: call.arguments.actions(2)?,
             };
             let tenant = call.arguments.text(0)?;

@@ -54,7 +54,8 @@ pub const FORMAT: u8 = 2;
 /// 7: entries that require a store format.
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
-pub const LEVEL: u32 = 9;
+/// 10: no new entry, but the store format of aliases.
+pub const LEVEL: u32 = 10;
 
 /// The level of [turns](super::incarnation).
 pub const TURN_LEVEL: u32 = 6;

@@ -242,16 +242,23 @@ impl Graph {
     /// The turn with which a leadership would begin now. A new key alone waits until all members can apply it.
     #[must_use]
     pub fn due_turn(&self) -> Option<Wanted> {
-        let (identity, wanted) = (self.identity()?, *self.wanted.lock());
+        let wanted = self.identity().map(|_| *self.wanted.lock())?;
         if wanted.is_some_and(|wanted| wanted.cause != Cause::Key) {
             return wanted;
         }
-        let has_own_key = self
-            .turns()
-            .last()
-            .is_some_and(|turn| turn.incarnation.0 == identity.graph);
-        let is_shared = wanted.is_some() || identity.incarnation > 1;
-        (!has_own_key && is_shared && self.can_apply(TURN_LEVEL)).then_some(Wanted::KEY)
+        (self.shares_key(wanted.is_some()) && self.can_apply(TURN_LEVEL)).then_some(Wanted::KEY)
+    }
+
+    /// Whether the graph has the same salt key as another one: it is a copy or `has_copies`, and got no key of its own since.
+    #[must_use]
+    pub fn shares_key(&self, has_copies: bool) -> bool {
+        self.identity().is_some_and(|identity| {
+            let has_own_key = self
+                .turns()
+                .last()
+                .is_some_and(|turn| turn.incarnation.0 == identity.graph);
+            !has_own_key && (has_copies || identity.incarnation > 1)
+        })
     }
 
     /// Its incarnation, if its id alone does not tell its ledger from another.

@@ -354,6 +354,14 @@ impl Graph {
             .is_some_and(|leader| leader.is_leading())
     }
 
+    /// The version of the last commit, even if it is not applied yet; `None` unless this member leads. Once the graph is
+    /// [frozen](crate::graph::Freeze), no commit can follow this version.
+    #[must_use]
+    pub fn last_sequenced(&self) -> Option<Version> {
+        let leader = self.leader.load_full()?;
+        leader.is_leading().then(|| leader.last_version())
+    }
+
     /// Why the graph takes no more commits, if its log or store has failed.
     #[must_use]
     pub fn write_failure(&self) -> Option<String> {

@@ -390,6 +390,9 @@ impl Order {
         if let Some(committed) = self.outcome(&leader.replica, proposal.info.token.as_ref())? {
             return Ok(Sequenced::Before(committed));
         }
+        if let Some(reason) = graph.options.freeze.as_ref().and_then(|freeze| freeze()) {
+            return Err(CommitError::Refused { reason });
+        }
         self.certify(&proposal)?;
         let clock = graph.options.clock.as_ref();
         let (time, asserted) = match proposal.info.asserted_time {

@@ -48,16 +48,23 @@ const UNIQUE: u8 = 1;
 /// Flag of an index row: it is built step by step.
 const BUILT: u8 = 2;
 
+/// The format of a store; `None` if it is empty.
+///
+/// # Errors
+/// The store cannot be read.
+pub fn stored_format(store: &dyn OrderedStore) -> Result<Option<u32>, GraphError> {
+    let row = store.get(Family::Meta, &FORMAT_KEY)?;
+    Ok(row.map(|row| read_format(&row)).transpose()?)
+}
+
 /// Brings a store to the format of this program.
 ///
 /// # Errors
 /// A newer program wrote it, or it cannot be read or written.
 pub(crate) fn migrate(store: &dyn OrderedStore) -> Result<(), GraphError> {
-    let Some(format) = store.get(Family::Meta, &FORMAT_KEY)? else {
-        // An empty store.
+    let Some(found) = stored_format(store)? else {
         return Ok(());
     };
-    let found = read_format(&format)?;
     if found > NEWEST_FORMAT {
         return Err(GraphError::NewerFormat {
             found,

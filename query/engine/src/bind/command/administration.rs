@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use retrograph_cypher::Span;
 use retrograph_cypher::ast::{
-    self, Administration, AdministrationCommand, NameOrParameter, OnExisting, PrivilegeGrant,
-    RoleAssignment, UserSettings,
+    self, Administration, AdministrationCommand, AliasChange, NameOrParameter, OnExisting,
+    PrivilegeGrant, RoleAssignment, UserSettings,
 };
 use retrograph_graph::value::Value;
 
@@ -27,9 +27,10 @@ impl Binder<'_> {
         let Some(procedure) = self.procedures.get(procedure(command)).cloned() else {
             use AdministrationCommand as Command;
             return Err(match command {
-                Command::CreateDatabase(_) | Command::DropDatabase(_) | Command::ForkGraph(_) => {
-                    nobody_keeps_graphs(statement.span)
-                }
+                Command::CreateDatabase(_)
+                | Command::DropDatabase(_)
+                | Command::ForkGraph(_)
+                | Command::Alias(_) => nobody_keeps_graphs(statement.span),
                 Command::CreateView { .. } | Command::DropView { .. } => {
                     nobody_keeps_views(statement.span)
                 }
@@ -55,25 +56,32 @@ impl Binder<'_> {
         span: Span,
     ) -> Bound<Statement> {
         let mut steps = Steps::new(Operator::Unit, 1.0);
-        let mut run =
-            |binder: &mut Self, procedure: &Arc<Procedure>, name: &NameOrParameter, mild| {
-                let name = lower_case(binder.given_name(name));
-                let arguments = vec![name, flag(Some(mild))];
-                binder.run_procedure(procedure, arguments, None, false, &mut steps)
-            };
+        let mut run = |binder: &mut Self,
+                       procedure: &Arc<Procedure>,
+                       name: &NameOrParameter,
+                       flags: &[bool]| {
+            let mut arguments = vec![lower_case(binder.given_name(name))];
+            arguments.extend(flags.iter().map(|is_set| flag(Some(*is_set))));
+            binder.run_procedure(procedure, arguments, None, false, &mut steps)
+        };
         let waits = match command {
             AdministrationCommand::CreateDatabase(create) => {
                 if create.existing == OnExisting::Replace {
                     let drop = self.procedures.get("graph.drop").cloned();
                     let drop = drop.ok_or_else(|| nobody_keeps_graphs(span))?;
-                    run(self, &drop, &create.name, true)?;
+                    run(self, &drop, &create.name, &[true])?;
                 }
                 let keeps = create.existing == OnExisting::Keep;
-                run(self, procedure, &create.name, keeps)?;
+                run(self, procedure, &create.name, &[keeps])?;
                 create.waits
             }
             AdministrationCommand::DropDatabase(drop) => {
-                run(self, procedure, &drop.name, drop.if_exists)?;
+                run(
+                    self,
+                    procedure,
+                    &drop.name,
+                    &[drop.if_exists, drop.drops_aliases],
+                )?;
                 drop.waits
             }
             _ => false,
@@ -159,6 +167,23 @@ impl Binder<'_> {
                 ]
             }
             Command::CreateDatabase(_) | Command::DropDatabase(_) => Vec::new(),
+            Command::Alias(alias) => {
+                let (target, condition) = match &alias.change {
+                    AliasChange::Create {
+                        target,
+                        existing: on_existing,
+                    } => (Some(target), text(existing(*on_existing))),
+                    AliasChange::Alter { target, if_exists } => {
+                        (Some(target), flag(Some(*if_exists)))
+                    }
+                    AliasChange::Drop { if_exists } => (None, flag(Some(*if_exists))),
+                };
+                let names = [&alias.name].into_iter().chain(target);
+                names
+                    .map(|name| lower_case(self.given_name(name)))
+                    .chain([condition])
+                    .collect()
+            }
             Command::ForkGraph(fork) => {
                 let mut arguments = vec![
                     lower_case(self.given_name(&fork.name)),

@@ -60,13 +60,14 @@ pub(crate) fn listing(subject: &ShowSubject, procedures: &Procedures) -> Option<
         ShowSubject::Databases => server::databases(host, |_, _| true),
         ShowSubject::Database(name) => {
             let name = Arc::clone(&name.name);
-            server::databases(host, move |database, _| {
-                database.name.eq_ignore_ascii_case(&name)
-            })
+            server::databases(host, move |database, _| database.is_named(&name))
         }
         ShowSubject::DefaultDatabase => server::databases(host, |database, _| database.is_default),
         ShowSubject::HomeDatabase => {
-            server::databases(host, |database, home| &*database.name == home)
+            server::databases(host, |database, home| database.is_named(home))
+        }
+        ShowSubject::Aliases(name) => {
+            server::aliases(host, name.as_ref().map(|name| Arc::clone(&name.name)))
         }
         ShowSubject::Servers => server::servers(host),
         ShowSubject::Settings => server::settings(host),

@@ -1,4 +1,4 @@
-//! SHOW DATABASES, SETTINGS and CURRENT USER: what the program around the engine knows.
+//! SHOW DATABASES, ALIASES, SETTINGS and CURRENT USER: what the program around the engine knows.
 
 use std::sync::Arc;
 
@@ -34,6 +34,7 @@ pub(crate) fn described_databases(
     if !is_known {
         databases.push(DatabaseDescription {
             name: context.caller.origin.database().into(),
+            aliases: Vec::new(),
             is_system: false,
             is_default: true,
             address: None,
@@ -134,6 +135,47 @@ pub(super) fn databases(
     ])
 }
 
+/// `SHOW ALIASES FOR DATABASES`, or only the alias of a name.
+pub(super) fn aliases(host: &Arc<Host>, wanted: Option<Arc<str>>) -> Listing {
+    let columns = ["name", "composite", "database", "location", "url", "user"]
+        .map(|name| (name, Type::String));
+    let host = Arc::clone(host);
+    listing_of(
+        "SHOW ALIASES",
+        Needs::LOGIN,
+        &columns,
+        columns.len(),
+        move |context, _| {
+            let mut found = Vec::new();
+            for database in described_databases(&host, context)? {
+                found.extend(
+                    database
+                        .aliases
+                        .into_iter()
+                        .map(|alias| (alias, Arc::clone(&database.name))),
+                );
+            }
+            found.retain(|(alias, _)| {
+                wanted
+                    .as_ref()
+                    .is_none_or(|wanted| alias.eq_ignore_ascii_case(wanted))
+            });
+            found.sort();
+            let row = |(alias, database)| {
+                vec![
+                    Value::String(alias),
+                    Value::Null,
+                    Value::String(database),
+                    text("local"),
+                    Value::Null,
+                    Value::Null,
+                ]
+            };
+            Ok(found.into_iter().map(row).collect())
+        },
+    )
+}
+
 /// A database at a server.
 struct Copy<'d> {
     server: Option<&'d Arc<str>>,
@@ -150,7 +192,7 @@ struct Copy<'d> {
 impl<'d> Copy<'d> {
     fn only(database: &'d DatabaseDescription, home: &str, context: &CallContext<'_>) -> Self {
         // Of the other graphs only their names are known here.
-        let is_home = &*database.name == home;
+        let is_home = database.is_named(home);
         Self {
             server: None,
             address: database.address.as_ref(),
@@ -195,7 +237,7 @@ fn database_row(
     context: &CallContext<'_>,
 ) -> Row {
     let number = |number: u64| Value::Int(i64::try_from(number).unwrap_or(i64::MAX));
-    let is_home = &*database.name == home;
+    let is_home = database.is_named(home);
     let read = is_home.then_some(context.read);
     let identity = read.and_then(GraphRead::identity);
     vec![
@@ -204,7 +246,7 @@ fn database_row(
             true => "system",
             false => "standard",
         }),
-        list([]),
+        list(database.aliases.iter().map(|alias| text(&**alias))),
         text("read-write"),
         identity.map_or(Value::Null, |identity| text(hex(&identity.graph))),
         optional(copy.server),

@@ -64,8 +64,11 @@ pub const TIER_FORMAT: u32 = 8;
 /// The same where there are legal holds, personal properties or sealed openings.
 pub const CUSTODY_FORMAT: u32 = 9;
 
+/// The same where the data has aliases or graphs on standby, which older programs would ignore.
+pub const ALIAS_FORMAT: u32 = 10;
+
 /// The newest store format that this program reads.
-pub const NEWEST_FORMAT: u32 = CUSTODY_FORMAT;
+pub const NEWEST_FORMAT: u32 = ALIAS_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
