@@ -3,7 +3,7 @@
 //! ```text
 //! (:Approval {id, kind, subject, details, tenant, role, reason, requester, requesterName, requested, expires,
 //!             state, approver, approverName, comment, decided, used})
-//! (:Flag {tenant, name, enabled, reason, until, userName, time})
+//! (:Flag {tenant, name, enabled, percent, reason, until, userName, time, number})
 //! ```
 //!
 //! A feature that needs a second person [files](Request::file) a request of its own kind, and later [takes](take) the
@@ -17,7 +17,7 @@ use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_identity::{Arguments, Entry};
 
 pub use approval::{Approval, Request, decisions, in_person, take};
-pub use flags::flag_in_force;
+pub use flags::{Flag, FlagSetting, check_flag_name, flag_in_force, flags_of};
 
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;

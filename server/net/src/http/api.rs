@@ -24,7 +24,7 @@ use super::responses::{self, Rejection, Response, TEXT, with_header};
 use super::route::Route;
 use super::sessions::Sessions;
 use super::transactions::Transactions;
-use super::{ConsoleOptions, console, origin, queries};
+use super::{ConsoleOptions, console, ofrep, origin, queries};
 use crate::authorization::{Logins, authorization};
 use crate::bolt;
 use crate::connections::{Connections, OpenConnection};
@@ -208,6 +208,7 @@ impl Connection {
             Route::Query { database, step } => {
                 queries::answer(self, database, step, head, body).await
             }
+            Route::Flags(name) => ofrep::answer(self, name, head, body).await,
             Route::Unknown => {
                 let message = "there is no such path; queries are sent to /db/GRAPH/query/v2";
                 Err(Rejection::invalid(StatusCode::NOT_FOUND, message))

@@ -3,6 +3,7 @@
 //! ```text
 //!   request ─┬─▶ probes     health, metrics and ledgers, without a login
 //!            └─▶ api ─┬─▶ console    files, sessions and login codes
+//!                     ├─▶ ofrep      flags, for OpenFeature
 //!                     └─▶ queries ──▶ exchange ──▶ link ──▶ a Bolt session in this process
 //! ```
 //!
@@ -17,6 +18,7 @@ mod body;
 mod console;
 mod exchange;
 mod link;
+mod ofrep;
 mod origin;
 mod probes;
 mod queries;

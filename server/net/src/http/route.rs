@@ -21,6 +21,8 @@ pub(super) enum Route {
         database: String,
         step: Step,
     },
+    /// `/ofrep/v1/evaluate/flags`, or with `/NAME` one flag.
+    Flags(Option<String>),
     /// Another path below `/db/`.
     Unknown,
 }
@@ -46,7 +48,12 @@ impl Route {
             "/console" => return Some(Self::Console),
             "/console/session" => return Some(Self::Session),
             "/console/code" => return Some(Self::Code),
+            "/ofrep/v1/evaluate/flags" => return Some(Self::Flags(None)),
             _ => {}
+        }
+        if let Some(name) = path.strip_prefix("/ofrep/v1/evaluate/flags/") {
+            let name = percent_encoding::percent_decode_str(name).decode_utf8_lossy();
+            return Some(Self::Flags(Some(name.into_owned())));
         }
         if let Some(name) = path.strip_prefix("/console/") {
             return Some(Self::File(name.to_owned()));
@@ -82,7 +89,7 @@ impl Route {
                 step: Step::Continue(_),
                 ..
             } => "POST, DELETE",
-            Self::Code | Self::Query { .. } | Self::Unknown => "POST",
+            Self::Code | Self::Query { .. } | Self::Flags(_) | Self::Unknown => "POST",
         }
     }
 
