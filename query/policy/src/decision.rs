@@ -150,7 +150,7 @@ impl Decision {
 }
 
 impl Element {
-    fn meets(&self, predicate: &Predicate) -> bool {
+    pub(crate) fn meets(&self, predicate: &Predicate) -> bool {
         match predicate {
             Predicate::Constant(value) => *value,
             Predicate::IsNode => self.is_node,
