@@ -343,6 +343,13 @@ impl Server {
         let copilot = Copilot::attach(&database);
         let turns = AdmissionController::new(&options.turns);
         retrograph_gds::attach(&database);
+        retrograph_release::attach(
+            &database,
+            match &options.access {
+                Access::Users(authenticator) => Some(authenticator.directory()),
+                Access::Open { .. } => None,
+            },
+        );
         let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
         let shared = Arc::new(Shared {
             database,

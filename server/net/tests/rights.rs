@@ -23,6 +23,7 @@ const READING: &[&str] = &[
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",
     "role.list", "role.members", "server.load", "server.slowQueries", "tenant.list", "user.current", "user.grants", "user.list",
     "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",
+    "release.list",
 ];
 
 fn server() -> Fixture {

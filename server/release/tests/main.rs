@@ -1,0 +1,1 @@
+//! Releases on a database of this process.
