@@ -114,6 +114,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Some tenants get less than their fair share of {{ $labels.instance }}"
+      - alert: RetrographQueriesRejected
+        expr: sum by (instance, tenant) (rate(retrograph_tenant_queries_total{end="rejected"}[5m])) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting queries of tenant {{ $labels.tenant }}, which asks for more than its limits or the server allow"
       - alert: RetrographPrivacyBudget
         expr: increase(retrograph_privacy_budget_alerts_total[1h]) > 0
         labels: {severity: ticket}
