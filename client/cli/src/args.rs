@@ -3,6 +3,7 @@
 mod adapter;
 mod approval;
 mod backup;
+mod change;
 mod console;
 mod copilot;
 mod custody;
@@ -20,6 +21,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use self::adapter::{AdapterAction, ContractArguments, FeedArguments, SingerArguments};
+pub use self::change::{
+    CheckArguments, DemoArguments, DrillArguments, PlanArguments, ReleaseAction,
+    ScorecardArguments, StepTarget, UpgradeAction,
+};
 pub use self::console::ConsoleArguments;
 pub use self::copilot::{AskArguments, McpArguments};
 pub use self::custody::{
@@ -28,7 +33,7 @@ pub use self::custody::{
 };
 pub use self::escrow::{DepositArguments, EscrowAction, OpenArguments};
 pub use self::tier::{RetentionAction, TierAction};
-pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments, Switch};
+pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments};
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
@@ -46,7 +51,6 @@ pub use receipt::{
 };
 pub use tenant::TenantAction;
 
-use crate::demo::Size;
 use crate::moment::Moment;
 use crate::output::Format;
 use crate::past::Point;
@@ -65,7 +69,7 @@ const DATA_VARIABLE: &str = "RETROGRAPH_DATA";
     version,
     arg_required_else_help = true,
     after_help = "Exit codes: 0 success, 1 a query or another request failed, 2 wrong usage or configuration, 3 the \
-        data directory or the server cannot be used, 4 an import was stopped by its rejects, 130 interrupted.\n\n\
+        data directory or the server cannot be used, 4 an import was stopped by its rejects, 5 the check of a release is inconclusive, 130 interrupted.\n\n\
         Example: retrograph demo --data ./demo-data && retrograph shell --data ./demo-data"
 )]
 pub struct Arguments {
@@ -248,6 +252,20 @@ pub enum Command {
         #[command(subcommand)]
         action: UserAction,
     },
+    /// Rehearse a change of a graph on recorded traffic, promote it, and roll it back
+    Release {
+        #[command(subcommand)]
+        action: ReleaseAction,
+    },
+    /// Tell what this program would change for the data and the clients of an older one
+    Upgrade {
+        #[command(subcommand)]
+        action: UpgradeAction,
+    },
+    /// Rehearse faults on a temporary cluster that is started from a backup
+    Drill(DrillArguments),
+    /// Run case folders: expected answers, proofs about policies, budgets and receipts
+    Check(CheckArguments),
     /// Check and show the configuration of a server
     Config {
         #[command(subcommand)]
@@ -701,15 +719,6 @@ pub struct InfoArguments {
     pub output: Format,
     #[command(flatten)]
     pub server: ServerArguments,
-}
-
-/// `retrograph demo`
-#[derive(Debug, Args)]
-#[command(after_help = "Example: retrograph demo --data ./demo-data --size medium")]
-pub struct DemoArguments {
-    /// How large a case
-    #[arg(long, value_enum, default_value_t = Size::Small)]
-    pub size: Size,
 }
 
 /// `retrograph graph …`

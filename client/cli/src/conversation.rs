@@ -62,6 +62,9 @@ pub trait Conversation {
         printer: &mut Printer<'_>,
     ) -> Result<Ran, Failure>;
 
+    /// The first row of a statement, or nothing. Errors call the statement by `name`.
+    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure>;
+
     /// The value of an expression. It must not hold elements, which belong to one moment.
     fn evaluate(&self, expression: &str) -> Result<Value, Failure>;
 

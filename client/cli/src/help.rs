@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use crate::args::Arguments;
 
 /// The subcommands by group, the everyday ones first.
-const GROUPS: [(&str, &[&str]); 8] = [
+const GROUPS: [(&str, &[&str]); 9] = [
     (
         "Everyday commands",
         &[
@@ -31,6 +31,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
         "Holds and personal data",
         &["hold", "erase", "erasure", "keyring", "escrow"],
     ),
+    ("Safe change", &["release", "check", "drill", "upgrade"]),
     ("Backups", &["backup", "restore"]),
     (
         "Operating a server",

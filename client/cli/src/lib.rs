@@ -8,6 +8,7 @@
 mod answer;
 mod args;
 mod builds;
+mod check;
 mod commands;
 mod conversation;
 mod demo;
@@ -28,14 +29,16 @@ mod progress;
 mod psi;
 mod published;
 mod remote;
+mod scratch;
 mod session;
 mod settings;
 mod shell;
 mod terminal;
+mod upgrade;
 
 use std::process::ExitCode;
 
-use args::{Command, ServerArguments};
+use args::{Command, ServerArguments, UpgradeAction};
 use remote::Place;
 
 /// Does what the arguments of the process ask for, and gives its exit code.
@@ -115,6 +118,12 @@ pub fn run() -> ExitCode {
             };
             commands::cluster::run(&data, &place, action)
         }
+        Command::Release { action } => commands::change::release::run(&reachable, &action),
+        Command::Upgrade {
+            action: UpgradeAction::Plan(arguments),
+        } => upgrade::plan(data_flag.as_deref(), &place(&arguments.server), &arguments),
+        Command::Drill(arguments) => commands::change::drill::run(&arguments),
+        Command::Check(arguments) => check::run(&arguments),
         Command::User { action } => commands::user::run(&data, &action),
         Command::Config { action } => commands::config::run(data_flag.as_deref(), &action),
         Command::Console(arguments) => commands::console::run(data_flag.as_deref(), &arguments),

@@ -43,6 +43,7 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
     retrograph_gds::attach(&database);
+    retrograph_release::attach(&database, None);
     retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
@@ -59,6 +60,7 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     attach_custody(&database, &settings::of_repositories()?);
     Copilot::attach(&database);
     retrograph_gds::attach(&database);
+    retrograph_release::attach(&database, None);
     retrograph_views::Views::attach(&database, None);
     Ok(database)
 }
@@ -224,15 +226,18 @@ impl Conversation for Session {
         })
     }
 
+    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
+        let mut first = FirstRow(Vec::new());
+        self.run_to(text, Origin { script: text, name }, &mut first)?;
+        Ok(first.0)
+    }
+
     fn evaluate(&self, expression: &str) -> Result<Value, Failure> {
-        let mut value = Single(None);
-        let text = format!("RETURN {expression} AS value");
-        let origin = Origin {
-            script: &text,
-            name: "parameter",
-        };
-        self.run_to(&text, origin, &mut value)?;
-        parameter(value.0)
+        parameter(
+            self.first_row(&format!("RETURN {expression} AS value"), "parameter")?
+                .into_iter()
+                .next(),
+        )
     }
 
     fn is_in_transaction(&self) -> bool {
@@ -296,16 +301,16 @@ impl RowSink for Discard {
     }
 }
 
-/// Keeps the first value of the first row.
-struct Single(Option<Value>);
+/// Keeps the first row.
+struct FirstRow(Vec<Value>);
 
-impl RowSink for Single {
+impl RowSink for FirstRow {
     fn columns(&mut self, _: &[Arc<str>]) -> Result<(), QueryError> {
         Ok(())
     }
 
     fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
-        self.0 = row.first().cloned();
+        self.0 = row.to_vec();
         Ok(Control::Stop)
     }
 }

@@ -37,6 +37,14 @@ pub struct SettingArguments {
 }
 
 impl SettingArguments {
+    /// A file, and no flags.
+    pub fn of_file(file: Option<PathBuf>) -> Self {
+        Self {
+            file,
+            ..Self::default()
+        }
+    }
+
     /// Reads all settings, from wherever they are given.
     pub fn load(&self, data: Option<&Path>) -> Loaded {
         let mut flags = self.flags.clone();

@@ -1,4 +1,4 @@
-//! The results of `adapter test` as JUnit XML, and as badges.
+//! The results of `adapter test` and `check` as JUnit XML, and as badges.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -44,6 +44,19 @@ fn escaped(text: &str) -> String {
 /// A test suite in JUnit's XML.
 #[must_use]
 pub fn junit(adapter: &str, checks: &[Check]) -> String {
+    format!("{DECLARATION}{}", suite(adapter, checks))
+}
+
+/// Several test suites with their names, in one document.
+#[must_use]
+pub fn junit_of_all(suites: &[(String, Vec<Check>)]) -> String {
+    let suites = String::from_iter(suites.iter().map(|(name, checks)| suite(name, checks)));
+    format!("{DECLARATION}<testsuites>\n{suites}</testsuites>\n")
+}
+
+const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
+
+fn suite(name: &str, checks: &[Check]) -> String {
     let count = |word: &str| {
         checks
             .iter()
@@ -51,13 +64,13 @@ pub fn junit(adapter: &str, checks: &[Check]) -> String {
             .count()
     };
     let (suite, tests, failures, skipped) = (
-        escaped(adapter),
+        escaped(name),
         checks.len(),
         count("failed"),
         count("skipped"),
     );
     let mut xml = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"0\" skipped=\"{skipped}\">\n"
+        "<testsuite name=\"{suite}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"0\" skipped=\"{skipped}\">\n"
     );
     for check in checks {
         let inner = match &check.verdict {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 
 use super::ServerArguments;
 use crate::output::Format;
@@ -51,26 +51,39 @@ pub struct DecisionArguments {
     pub server: ServerArguments,
 }
 
-/// The state of a flag.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Switch {
-    On,
-    Off,
+/// Reads a percentage such as `12.5%`. The sign is required, so that nobody takes 0.5 for a half.
+pub(super) fn parse_percent(text: &str) -> Result<f64, String> {
+    let percent = text
+        .strip_suffix('%')
+        .and_then(|number| number.trim_end().parse().ok());
+    percent
+        .filter(|percent| (0.0..=100.0).contains(percent))
+        .ok_or_else(|| "write a percentage from 0% to 100%".to_owned())
+}
+
+/// Reads the state of a flag as an argument of `flag.set`.
+fn parse_state(text: &str) -> Result<String, String> {
+    match text {
+        "on" | "off" => Ok((text == "on").to_string()),
+        _ => parse_percent(text)
+            .map(|percent| percent.to_string())
+            .map_err(|_| "write on, off, or a percentage such as 10%".to_owned()),
+    }
 }
 
 /// `retrograph flag …`
 #[derive(Debug, Subcommand)]
 pub enum FlagAction {
-    /// Switch a flag of a tenant on or off
+    /// Switch a flag of a tenant on or off, or on for a percentage
     #[command(
         after_help = "Example: retrograph flag set reports --tenant acme on --reason 'trial' --until 2027-03-01"
     )]
     Set {
         /// The name of the flag
         name: String,
-        /// Its new state
-        #[arg(value_enum)]
-        state: Switch,
+        /// Its new state: on, off, or on for a percentage of keys, such as 10%
+        #[arg(value_parser = parse_state)]
+        state: String,
         /// The tenant
         #[arg(long, value_name = "NAME")]
         tenant: String,

@@ -23,7 +23,7 @@ pub enum Location {
 }
 
 /// Reads a path or a URL. A mistyped URL is refused, because as a path it would make a folder such as `s3:`.
-fn location() -> impl TypedValueParser<Value = Location> {
+pub(super) fn location() -> impl TypedValueParser<Value = Location> {
     PathBufValueParser::new().try_map(|path| {
         let text = path.to_string_lossy();
         let is_scheme = |name: &str| {

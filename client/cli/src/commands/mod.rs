@@ -3,6 +3,7 @@
 pub mod adapter;
 pub mod audit;
 pub mod backup;
+pub mod change;
 pub mod cluster;
 pub mod config;
 pub mod console;

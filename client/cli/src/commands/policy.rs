@@ -71,7 +71,7 @@ fn test(files: &[PathBuf], format: Format) -> Result<(), Failure> {
             ));
         }
         for case in &suite.cases {
-            let problem = suite.run(case)?;
+            let problem = case.run(&suite.sandbox)?;
             failed += u64::from(problem.is_some());
             let passed = Value::Bool(problem.is_none());
             rows.push(cells(

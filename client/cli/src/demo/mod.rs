@@ -1,5 +1,6 @@
 //! `retrograph demo`: generates the case "harbor", loads it, and takes a guided tour.
 
+mod all;
 mod calendar;
 mod case;
 mod change;
@@ -16,6 +17,7 @@ mod tour;
 use std::path::Path;
 
 pub use case::Size;
+pub use load::load;
 
 use crate::args::DemoArguments;
 use crate::failure::Failure;
@@ -24,6 +26,12 @@ use crate::session::open_or_create;
 /// Loads the case unless it is there, then takes the tour. The data stays.
 pub fn run(data: &Path, arguments: &DemoArguments) -> Result<(), Failure> {
     let database = open_or_create(data)?;
-    let loaded = load::load(&database, arguments.size)?;
-    tour::take(database, data, &loaded)
+    let loaded = load(&database, arguments.size)?;
+    tour::take(database, data, &loaded)?;
+    drop(loaded);
+    if arguments.all {
+        all::show(data)
+    } else {
+        Ok(())
+    }
 }

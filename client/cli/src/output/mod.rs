@@ -18,7 +18,7 @@ pub use self::csv::warn_of_formulas;
 pub use table::Table;
 
 use crate::failure::{Failure, Kind};
-use crate::json;
+use crate::{json, terminal};
 
 /// How results are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -46,6 +46,21 @@ impl Format {
             (_, true) => Ok(Self::Spreadsheet),
         }
     }
+}
+
+/// Prints a whole table on standard output.
+pub fn print_table(
+    format: Format,
+    columns: &[&str],
+    rows: impl IntoIterator<Item = impl IntoIterator<Item = Value>>,
+) -> Result<(), Failure> {
+    let mut out = terminal::results();
+    let mut printer = Printer::new(format, &mut out, terminal::width());
+    printer.head(columns);
+    for row in rows {
+        printer.print(&Vec::from_iter(row.into_iter().map(Output::Value)));
+    }
+    Ok(printer.finish()?)
 }
 
 /// Prints the rows of one result as they come.

@@ -4,4 +4,4 @@ mod sandbox;
 mod suite;
 
 pub use sandbox::Sandbox;
-pub use suite::Suite;
+pub use suite::{Case, Suite, User};

@@ -20,6 +20,8 @@ use tempfile::TempDir;
 
 use crate::evidence::read_text;
 use crate::failure::{Failure, Kind, chain};
+use crate::scratch;
+use crate::session::open_or_create;
 
 /// Who is recorded with the changes.
 const ACTOR: &str = "sandbox";
@@ -42,10 +44,20 @@ impl From<DirectoryError> for Failure {
 impl Sandbox {
     /// An empty database with one graph.
     pub fn new(graph: &str) -> Result<Self, Failure> {
-        let folder = tempfile::tempdir().map_err(no_folder)?;
-        let database = Database::open(&folder.path().join("data"), OpenOptions::creating())?;
-        database.create_graph(graph)?;
-        Self::around(database, graph, folder)
+        Self::filled(graph, |data| {
+            let database = open_or_create(data)?;
+            database.create_graph(graph)?;
+            Ok(database)
+        })
+    }
+
+    /// The database that `make` creates at a path, and which has that graph.
+    pub fn filled(
+        graph: &str,
+        make: impl FnOnce(&Path) -> Result<Arc<Database>, Failure>,
+    ) -> Result<Self, Failure> {
+        let folder = scratch::folder("retrograph-sandbox")?;
+        Self::around(make(&folder.path().join("data"))?, graph, folder)
     }
 
     /// A copy of a database, which shares its files.
@@ -74,19 +86,25 @@ impl Sandbox {
         Budgets::new(BasicComposition).register(database.engine(), &authenticator);
         Ok(Self {
             graph: database.graph(name)?,
-            name: name.into(),
+            name: database.graph_name(name),
             authenticator,
             folder,
         })
     }
 
-    fn directory(&self) -> &Arc<Directory> {
+    /// The users.
+    pub fn directory(&self) -> &Arc<Directory> {
         self.authenticator.directory()
     }
 
     /// The database.
     pub fn database(&self) -> &Arc<Database> {
         self.directory().database()
+    }
+
+    /// The graph on which statements run.
+    pub const fn graph(&self) -> &Arc<Graph> {
+        &self.graph
     }
 
     /// Lets its users log in at a server.
@@ -112,6 +130,15 @@ impl Sandbox {
         Ok(rows)
     }
 
+    /// What decides for a user on the graph.
+    pub fn authorizer(&self, user: &str, purpose: Option<&str>) -> Result<UserAuthorizer, Failure> {
+        let principal = self.directory().principal(user)?;
+        let principal = principal
+            .ok_or_else(|| Failure::of(Kind::Usage, format!("there is no user `{user}`")))?;
+        let authorizer = UserAuthorizer::new(&principal, self.directory(), Arc::clone(&self.name));
+        Ok(authorizer.for_statements(None, purpose.map(Arc::from)))
+    }
+
     /// Runs a statement as a user, and takes back what it has written.
     pub fn ask(
         &self,
@@ -119,17 +146,25 @@ impl Sandbox {
         purpose: Option<&str>,
         text: &str,
     ) -> Result<Result<Collected, QueryError>, Failure> {
-        let principal = self.directory().principal(user)?;
-        let principal = principal
-            .ok_or_else(|| Failure::of(Kind::Usage, format!("there is no user `{user}`")))?;
-        let authorizer = UserAuthorizer::new(&principal, self.directory(), Arc::clone(&self.name));
+        self.ask_with(Some(user), purpose, text, &Parameters::new())
+    }
+
+    /// The same with parameters, and as the owner if there is no user.
+    pub fn ask_with(
+        &self,
+        user: Option<&str>,
+        purpose: Option<&str>,
+        text: &str,
+        parameters: &Parameters,
+    ) -> Result<Result<Collected, QueryError>, Failure> {
+        let authorizer = user
+            .map(|user| self.authorizer(user, purpose))
+            .transpose()?;
         let options = RunOptions {
-            authorizer: Some(Arc::new(
-                authorizer.for_statements(None, purpose.map(Arc::from)),
-            )),
+            authorizer: authorizer.map(|authorizer| Arc::new(authorizer) as _),
             spend: Some(SpendSlot::default()),
             origin: Origin {
-                user: Some(user.into()),
+                user: user.map(Arc::from),
                 database: Some(Arc::clone(&self.name)),
                 ..Origin::default()
             },
@@ -138,7 +173,7 @@ impl Sandbox {
         let (engine, mut rows) = (self.database().engine(), Collected::default());
         let ran = engine.begin(&self.graph, options.clone());
         let ran = ran.and_then(|transaction| {
-            engine.run_in(&transaction, text, &Parameters::new(), &options, &mut rows)
+            engine.run_in(&transaction, text, parameters, &options, &mut rows)
         });
         Ok(ran.map(|_| rows))
     }

@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::Sandbox;
 use crate::evidence::read_text;
-use crate::failure::{Failure, Kind};
+use crate::failure::{Failure, Kind, chain};
 use crate::json::Json;
 
 #[derive(Deserialize)]
@@ -26,26 +26,32 @@ struct File {
     cases: Vec<Case>,
 }
 
+/// A user of a test file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct User {
+pub struct User {
     #[serde(default)]
     roles: Vec<String>,
     tenant: Option<String>,
     attributes: Option<String>,
 }
 
-/// A statement of a user, and what is to come of it.
+/// A statement of a user or of the owner, and what is to come of it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Case {
     pub name: String,
-    user: String,
+    user: Option<String>,
     purpose: Option<String>,
     query: String,
     rows: Option<String>,
     #[serde(default)]
     refused: bool,
+    /// A part of the message with which it fails.
+    fails: Option<String>,
+    /// Whether the order of the rows counts.
+    #[serde(default)]
+    ordered: bool,
 }
 
 /// A test file whose policies, data and users are in a sandbox.
@@ -62,32 +68,48 @@ impl Suite {
             |reason: &str| Failure::of(Kind::Usage, format!("{shown}: {}", reason.trim_end()));
         let file: File =
             toml::from_str(&read_text(path)?).map_err(|error| wrong(&error.to_string()))?;
-        if let Some(case) = file
-            .cases
+        file.cases
             .iter()
-            .find(|case| case.rows.is_some() == case.refused)
-        {
-            return Err(wrong(&format!(
-                "the case `{}` needs either `rows` or `refused = true`",
-                case.name
-            )));
-        }
+            .try_for_each(Case::validate)
+            .map_err(|reason| wrong(&reason))?;
         let sandbox = Sandbox::new(&file.graph)?;
         if let Some(region) = &file.region {
             sandbox.database().run_in_region(region)?;
         }
         sandbox.script(&file.data, &format!("the data of {shown}"), &|_| false)?;
+        sandbox.set_up_access(path, &file.policies, &file.users)?;
+        Ok(Self {
+            sandbox,
+            cases: file.cases,
+        })
+    }
+}
+
+impl Sandbox {
+    /// Applies the policies and makes the users of the test file at `path`.
+    pub fn set_up_access(
+        &self,
+        path: &Path,
+        policies: &[PathBuf],
+        users: &BTreeMap<String, User>,
+    ) -> Result<(), Failure> {
+        let wrong = |reason: &str| {
+            Failure::of(
+                Kind::Usage,
+                format!("{}: {}", path.display(), reason.trim_end()),
+            )
+        };
         // A role that no user has, and that no script creates, is taken for a typing mistake.
         let is_held = |role: &str| {
-            file.users
+            users
                 .values()
                 .any(|user| user.roles.iter().any(|own| own == role))
         };
-        for policy in &file.policies {
-            sandbox.apply(&path.with_file_name(policy), &is_held)?;
+        for policy in policies {
+            self.apply(&path.with_file_name(policy), &is_held)?;
         }
-        for (name, user) in &file.users {
-            sandbox.add_user(name, &user.roles)?;
+        for (name, user) in users {
+            self.add_user(name, &user.roles)?;
             let parameters = Parameters::from([
                 ("user".to_owned(), name.as_str().into()),
                 (
@@ -110,35 +132,67 @@ impl Suite {
                         Failure::query(&error, &text, "user").reason()
                     ))
                 };
-                sandbox.run(&text, &parameters).map_err(failed)?;
+                self.run(&text, &parameters).map_err(failed)?;
             }
         }
-        Ok(Self {
-            sandbox,
-            cases: file.cases,
-        })
+        Ok(())
+    }
+}
+
+impl Case {
+    /// Refuses a case that does not expect exactly one outcome.
+    pub fn validate(&self) -> Result<(), String> {
+        match [self.rows.is_some(), self.refused, self.fails.is_some()]
+            .into_iter()
+            .filter(|is_given| *is_given)
+            .count()
+        {
+            1 => Ok(()),
+            _ => Err(format!(
+                "the case `{}` needs either `rows` or `refused = true`, or else `fails`",
+                self.name
+            )),
+        }
     }
 
-    /// Runs a case. Returns what came of it if that is not what it expects. The order of rows does not count.
-    pub fn run(&self, case: &Case) -> Result<Option<String>, Failure> {
-        let answer = self
-            .sandbox
-            .ask(&case.user, case.purpose.as_deref(), &case.query)?;
-        let found = answer.map(|answer| sorted(answer.rows.into_iter().map(Output::List)));
-        let expected = case.rows.as_ref().map(|rows| {
+    /// Runs it. Returns what came of it if that is not what it expects.
+    pub fn run(&self, sandbox: &Sandbox) -> Result<Option<String>, Failure> {
+        let answer = sandbox.ask_with(
+            self.user.as_deref(),
+            self.purpose.as_deref(),
+            &self.query,
+            &Parameters::new(),
+        )?;
+        let found =
+            answer.map(|answer| listed(answer.rows.into_iter().map(Output::List), self.ordered));
+        let expected = self.rows.as_ref().map(|rows| {
             let text = format!("UNWIND {rows} AS row RETURN row");
-            let rows = self.sandbox.run(&text, &Parameters::new());
+            let rows = sandbox.run(&text, &Parameters::new());
             let rows = rows.map_err(|error| {
-                Failure::query(&error, &text, &format!("the rows of `{}`", case.name))
+                Failure::query(&error, &text, &format!("the rows of `{}`", self.name))
             })?;
-            Ok::<_, Failure>(sorted(rows.rows.into_iter().flatten()))
+            Ok::<_, Failure>(listed(rows.rows.into_iter().flatten(), self.ordered))
         });
         Ok(match (found, expected.transpose()?) {
             (Ok(found), Some(expected)) => {
                 (found != expected).then(|| format!("expected {expected}, found {found}"))
             }
-            (Ok(found), None) => Some(format!("expected a refusal, found {found}")),
-            (Err(error), None) if is_refusal(&error) => None,
+            (Ok(found), None) => Some(format!(
+                "expected {}, found {found}",
+                if self.refused {
+                    "a refusal"
+                } else {
+                    "a failure"
+                }
+            )),
+            (Err(error), None)
+                if self
+                    .fails
+                    .as_ref()
+                    .map_or_else(|| is_refusal(&error), |part| chain(&error).contains(part)) =>
+            {
+                None
+            }
             (Err(error), _) => Some(format!("the query failed: {error}")),
         })
     }
@@ -150,11 +204,13 @@ fn is_refusal(error: &QueryError) -> bool {
         || matches!(error, QueryError::Runtime(error) if error.detail == "HiddenConflict")
 }
 
-fn sorted(rows: impl Iterator<Item = Output>) -> String {
+fn listed(rows: impl Iterator<Item = Output>, is_ordered: bool) -> String {
     let mut rows =
         Vec::from_iter(rows.map(|row| {
             serde_json::to_string(&Json(&row)).unwrap_or_else(|error| error.to_string())
         }));
-    rows.sort();
+    if !is_ordered {
+        rows.sort();
+    }
     format!("[{}]", rows.join(", "))
 }

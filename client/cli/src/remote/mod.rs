@@ -242,24 +242,6 @@ impl Remote {
             ran
         }))
     }
-
-    /// The first row of a statement, or nothing. Errors call the statement by `name`.
-    pub fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
-        let mut first = Vec::new();
-        let row = |row: Vec<retrograph_client::Value>| {
-            first = row;
-            Ok(false)
-        };
-        self.run_to(text, |_| {}, row)?
-            .map_err(|stopped| match stopped {
-                Stopped::Failed(error) => {
-                    failures::in_place(&error, text, Origin { script: text, name })
-                }
-                Stopped::Interrupted => stopped.into(),
-            })?;
-        let values: Result<_, _> = first.into_iter().map(values::received).collect();
-        values.map_err(|error| failure(&error))
-    }
 }
 
 /// A statement within a transaction or without.
@@ -378,6 +360,23 @@ impl Conversation for Remote {
             Stopped::Failed(error) => failures::in_place(&error, statement, origin),
             Stopped::Interrupted => stopped.into(),
         })
+    }
+
+    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
+        let mut first = Vec::new();
+        let row = |row: Vec<retrograph_client::Value>| {
+            first = row;
+            Ok(false)
+        };
+        self.run_to(text, |_| {}, row)?
+            .map_err(|stopped| match stopped {
+                Stopped::Failed(error) => {
+                    failures::in_place(&error, text, Origin { script: text, name })
+                }
+                Stopped::Interrupted => stopped.into(),
+            })?;
+        let values: Result<_, _> = first.into_iter().map(values::received).collect();
+        values.map_err(|error| failure(&error))
     }
 
     fn evaluate(&self, expression: &str) -> Result<Value, Failure> {

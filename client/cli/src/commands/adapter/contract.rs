@@ -41,12 +41,13 @@ const CONTENT: [&str; 4] = [
      RETURN properties(a) AS start, type(r) AS type, properties(r) AS properties, properties(b) AS end, from, CASE WHEN to < $began THEN to END AS to",
 ];
 
-pub(super) fn run(place: &Place, arguments: &ContractArguments) -> Result<(), Failure> {
-    let adapter = Adapter::read(&arguments.folder)?;
-    let licences = arguments
-        .licences
-        .as_deref()
-        .map_or_else(|| Ok(Licence::OPEN.to_owned()), evidence::read_text)?;
+/// Checks the adapter in a folder, on an input or else on its fixtures.
+pub fn checks_of(
+    adapter: &Adapter,
+    folder: &Path,
+    input: Option<&Path>,
+    licences: &str,
+) -> Result<Checks, Failure> {
     let scratch = tempfile::tempdir()
         .map_err(|error| Failure::new(format!("cannot make a temporary folder: {error}")))?;
     let began = retrograph_engine::functions::instant_utc(
@@ -56,9 +57,9 @@ pub(super) fn run(place: &Place, arguments: &ContractArguments) -> Result<(), Fa
             .as_micros() as i64,
     );
     let contract = Contract {
-        adapter: &adapter,
-        folder: &arguments.folder,
-        input: arguments.from.as_deref().unwrap_or(&adapter.fixtures),
+        adapter,
+        folder,
+        input: input.unwrap_or(&adapter.fixtures),
         scratch: scratch.path(),
         began,
     };
@@ -66,12 +67,27 @@ pub(super) fn run(place: &Place, arguments: &ContractArguments) -> Result<(), Fa
     checks.add(LICENCE, || {
         Ok(adapter
             .licence
-            .check(&licences)
+            .check(licences)
             .map_or_else(Verdict::Failed, |()| {
                 Verdict::Passed(adapter.licence.spdx.clone())
             }))
     });
     contract.check(&mut checks)?;
+    Ok(checks)
+}
+
+pub(super) fn run(place: &Place, arguments: &ContractArguments) -> Result<(), Failure> {
+    let adapter = Adapter::read(&arguments.folder)?;
+    let licences = arguments
+        .licences
+        .as_deref()
+        .map_or_else(|| Ok(Licence::OPEN.to_owned()), evidence::read_text)?;
+    let checks = checks_of(
+        &adapter,
+        &arguments.folder,
+        arguments.from.as_deref(),
+        &licences,
+    )?;
     print(&checks.0)?;
     if let Some(path) = &arguments.junit {
         evidence::write_file(path, junit(&adapter.name, &checks.0).as_bytes())?;
@@ -93,15 +109,18 @@ pub(super) fn run(place: &Place, arguments: &ContractArguments) -> Result<(), Fa
     }
 }
 
-fn has_failed(check: &Check) -> bool {
+/// Whether a check does not hold.
+pub fn has_failed(check: &Check) -> bool {
     matches!(check.verdict, Verdict::Failed(_))
 }
 
+/// Checks with their results.
 #[derive(Default)]
-struct Checks(Vec<Check>);
+pub struct Checks(pub Vec<Check>);
 
 impl Checks {
-    fn add(&mut self, name: &str, check: impl FnOnce() -> Result<Verdict, Failure>) {
+    /// Runs a check. If it cannot be run, it has failed.
+    pub fn add(&mut self, name: &str, check: impl FnOnce() -> Result<Verdict, Failure>) {
         let began = Instant::now();
         let verdict =
             check().unwrap_or_else(|failure| Verdict::Failed(failure.reason().to_owned()));

@@ -1,6 +1,6 @@
 //! `retrograph adapter` and `retrograph import singer`.
 
-mod contract;
+pub mod contract;
 mod target;
 
 use std::io::{self, BufReader};

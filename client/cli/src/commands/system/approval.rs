@@ -3,7 +3,7 @@
 use retrograph_graph::value::Value;
 
 use super::{Locate, SYSTEM, change, list, served};
-use crate::args::{ApprovalAction, DecisionArguments, FlagAction, Switch};
+use crate::args::{ApprovalAction, DecisionArguments, FlagAction};
 use crate::conversation::Conversation as _;
 use crate::evidence::write_file;
 use crate::failure::Failure;
@@ -34,11 +34,8 @@ pub fn flag(locate: Locate<'_>, action: &FlagAction) -> Result<(), Failure> {
             server,
         } => {
             let [tenant, name, reason] = [tenant, name, reason].map(|text| literal(text));
-            let (is_on, until) = (
-                *state == Switch::On,
-                until.as_ref().map_or("null", Point::text),
-            );
-            let text = format!("CALL flag.set({tenant}, {name}, {is_on}, {reason}, {until})");
+            let until = until.as_ref().map_or("null", Point::text);
+            let text = format!("CALL flag.set({tenant}, {name}, {state}, {reason}, {until})");
             change(locate, text, server)
         }
     }

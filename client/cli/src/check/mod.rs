@@ -1,0 +1,119 @@
+//! `retrograph check`: runs case folders in temporary databases.
+
+mod budgets;
+mod case;
+mod proofs;
+mod receipts;
+
+use std::path::{Path, PathBuf};
+
+use retrograph_adapters::report::junit_of_all;
+use retrograph_adapters::{Adapter, Licence};
+use retrograph_graph::value::Value;
+
+use crate::args::CheckArguments;
+use crate::commands::adapter::contract::{Checks, checks_of, has_failed};
+use crate::evidence::write_file;
+use crate::failure::{Failure, Kind};
+use crate::output::print_table;
+use crate::progress::Progress;
+use crate::terminal;
+
+const CASE: &str = "case.toml";
+const ADAPTER: &str = "adapter.toml";
+
+/// Runs all cases, and fails if a check of one does.
+pub fn run(arguments: &CheckArguments) -> Result<(), Failure> {
+    let folders = arguments
+        .folders
+        .iter()
+        .map(|folder| cases_in(folder))
+        .collect::<Result<Vec<_>, _>>()?
+        .concat();
+    let (mut progress, mut suites) = (Progress::new("checking"), Vec::new());
+    for (done, folder) in (0..).zip(&folders) {
+        let name = folder.display().to_string();
+        progress.set(done, folders.len() as u64, || name.clone());
+        let checks = match checks_in(folder, arguments.record) {
+            Err(failure) if failure.code() == Kind::Interrupted as u8 => return Err(failure),
+            Err(failure) => {
+                let mut checks = Checks::default();
+                checks.add("the case can be set up", || Err(failure));
+                checks
+            }
+            Ok(checks) => checks,
+        };
+        suites.push((name, checks.0));
+    }
+    progress.finish();
+    let all = || {
+        suites
+            .iter()
+            .flat_map(|(case, checks)| checks.iter().map(move |check| (case, check)))
+    };
+    let rows = all().map(|(case, check)| {
+        let (result, details) = check.verdict.parts();
+        [case, &check.name, result, details].map(Value::from)
+    });
+    print_table(
+        arguments.output,
+        &["case", "check", "result", "details"],
+        rows,
+    )?;
+    if let Some(path) = &arguments.junit {
+        write_file(path, junit_of_all(&suites).as_bytes())?;
+    }
+    match all().filter(|(_, check)| has_failed(check)).count() {
+        0 => Ok(()),
+        failed => Err(Failure::new(format!(
+            "{failed} of {} failed",
+            terminal::count(all().count() as u64, "check")
+        ))),
+    }
+}
+
+/// A folder if it is a case, or else those of its subfolders that are.
+fn cases_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let is_case = |folder: &Path| {
+        [CASE, ADAPTER]
+            .iter()
+            .any(|file| folder.join(file).is_file())
+    };
+    if is_case(folder) {
+        return Ok(vec![folder.to_owned()]);
+    }
+    let entries = std::fs::read_dir(folder).map_err(|error| {
+        Failure::of(
+            Kind::Usage,
+            format!("cannot read the folder {}: {error}", folder.display()),
+        )
+    })?;
+    let mut cases = Vec::from_iter(
+        entries
+            .flatten()
+            .map(|entry| entry.path())
+            .filter(|path| is_case(path)),
+    );
+    cases.sort();
+    match cases.is_empty() {
+        true => Err(Failure::of(
+            Kind::Usage,
+            format!(
+                "neither {} nor a folder in it has a {CASE} or an {ADAPTER}",
+                folder.display()
+            ),
+        )),
+        false => Ok(cases),
+    }
+}
+
+fn checks_in(folder: &Path, records: bool) -> Result<Checks, Failure> {
+    let mut checks = match folder.join(ADAPTER).is_file() {
+        true => checks_of(&Adapter::read(folder)?, folder, None, Licence::OPEN)?,
+        false => Checks::default(),
+    };
+    if folder.join(CASE).is_file() {
+        case::check(&folder.join(CASE), records, &mut checks)?;
+    }
+    Ok(checks)
+}
