@@ -28,7 +28,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot gds formats psi duckdb docs docs-commands
+CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot gds formats psi duckdb gauntlet docs docs-commands
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package feeds spark differential leaks simulate jepsen-long loom deny anchor
 
@@ -212,6 +212,13 @@ spark: test-programs #> Run PageRank and connected components in Spark on a Parq
 	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven and Java 17 or later."; \
 	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark scripts/parquet/check_spark.py \
 		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
+
+.PHONY: gauntlet
+gauntlet: test-programs #> Check the cases, the adapters and the saved fuzz inputs, and that planted faults fail
+	$(TARGET)/debug/retrograph check cases adapters --junit $(TARGET)/gauntlet.xml
+	$(CARGO) test --workspace --test cypher --test bolt --test graph --test differential fuzz::
+	@if ! command -v python3 >/dev/null; then scripts/skips.sh note gauntlet "python3 is missing." "Install python3."; \
+	else PYTHONPATH=scripts python3 -m gauntlet $(TARGET)/debug/retrograph; fi
 
 .PHONY: docs docs-commands
 docs: ## Check the links of all Markdown files, and build the manual as a site in target/book
