@@ -1,0 +1,49 @@
+"""Copies of case folders, and what `retrograph check` says about them."""
+import dataclasses
+import os
+import pathlib
+import shutil
+import subprocess
+from collections.abc import Sequence
+from xml.etree import ElementTree
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SECONDS_MAX = 120
+# The caller's settings could name a server or a collector of traces.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("RETROGRAPH_")}
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    """The exit code, and the checks of the JUnit XML: the names of those that passed, and the messages of the others."""
+
+    code: int
+    passed: list[str]
+    failed: dict[str, str]
+
+
+def copy(case: str, scratch: pathlib.Path) -> pathlib.Path:
+    """Copies a folder of the repository, in place of the copy before it."""
+    folder = scratch / "case"
+    shutil.rmtree(folder, ignore_errors=True)
+    shutil.copytree(ROOT / case, folder)
+    return folder
+
+
+def check(program: pathlib.Path, folder: pathlib.Path, wrapper: Sequence[str] = ()) -> Result:
+    report = folder / "results.xml"
+    command = [*wrapper, str(program), "check", str(folder), "--junit", str(report)]
+    done = subprocess.run(
+        command, cwd=folder.parent, env=ENVIRONMENT, capture_output=True, text=True, timeout=SECONDS_MAX, check=False
+    )
+    assert report.exists(), f"check exits with {done.returncode} and writes no report:\n{done.stdout}{done.stderr}"
+    (suite,) = ElementTree.parse(report).getroot().findall("testsuite")
+    passed, failed = [], {}
+    for case in suite.findall("testcase"):
+        if (failure := case.find("failure")) is not None:
+            failed[case.attrib["name"]] = failure.attrib["message"]
+        elif case.find("skipped") is None:
+            passed.append(case.attrib["name"])
+    counts = int(suite.attrib["tests"]), int(suite.attrib["failures"])
+    assert counts == (len(suite), len(failed)), f"the counts of the report are wrong:\n{report.read_text()}"
+    return Result(done.returncode, passed, failed)
