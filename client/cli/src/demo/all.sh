@@ -276,7 +276,6 @@ cold_history() {
   run tier run january
   run query january --as-of 2025-12-01T00:00:00Z "MATCH (p:Person {id: 'P-00017'}) RETURN p.name, p.born"
   has 1971-03-09
-  quietly graph drop january
 }
 
 erasure() {
@@ -338,8 +337,8 @@ holds() {
   chapter 'What if a court orders us to keep something?' \
     'A legal hold overrides retention, erasure and dropping. Its release needs the approval of a second person.'
   run hold place harbor --case 12 --authority 'Court order 88' --query "MATCH (a:Account {id: 'A-1177'}) RETURN a"
+  hold=$(sed -n 's/^ *\([0-9a-f]\{12\}\) .*/\1/p' output)
   refused 'legal hold' graph drop harbor
-  hold=$(cell 1 hold list)
   run hold release "$hold" --reason 'case closed'
   approval=$(cell 2 approval list)
   run approval approve "$approval" --comment 'the judgment is final' --credential dara.credential
