@@ -257,13 +257,17 @@ impl Operator<'_, '_> {
                 &options,
                 &mut rows,
             )?,
-            false => engine.run_in(
-                &engine.begin(&fork.graph, options.clone())?,
-                &opening.text,
-                &request.parameters,
-                &options,
-                &mut rows,
-            )?,
+            false => {
+                let transaction = engine.begin(&fork.graph, options.clone())?;
+                let summary = engine.run_in(
+                    &transaction,
+                    &opening.text,
+                    &request.parameters,
+                    &options,
+                    &mut rows,
+                )?;
+                transaction.check().map(|()| summary)?
+            }
         };
         Ok(Answered {
             microseconds: u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX),

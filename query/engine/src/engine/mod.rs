@@ -156,6 +156,17 @@ impl OpenTransaction {
         }
     }
 
+    /// Checks the constraints that count only at the end, as the commit would.
+    ///
+    /// # Errors
+    /// One is violated.
+    pub fn check(&self) -> Result<(), QueryError> {
+        match &self.inner {
+            Inner::Write(transaction) => Ok(transaction.read().check_statement()?),
+            Inner::Read(_) => Ok(()),
+        }
+    }
+
     /// Commits. Waits for transactions that lost before and are about to commit what this one would change.
     ///
     /// # Errors
