@@ -5,11 +5,12 @@ use std::thread;
 use std::time::Duration;
 
 use retrograph_cypher::ast::{
-    AdministrationCommand as Command, Identifier, NameOrParameter, Statement, StatementBody,
+    AdministrationCommand as Command, Clause, Identifier, NameOrParameter, Query, Statement,
+    StatementBody,
 };
 use retrograph_cypher::{parse, split_statements};
 use retrograph_engine::{
-    Collected, Control, Effect, Parameters, QueryError, RowSink, RunOptions, Views,
+    Collected, Control, Effect, Parameters, QueryError, Refusal, RowSink, RunOptions, Views,
 };
 use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::value::Value;
@@ -120,22 +121,29 @@ fn check_scope(tree: &mut Statement, is_own: impl Fn(&str) -> bool) -> Result<()
     }
 }
 
+/// Whether a query has `IN TRANSACTIONS` or calls `apoc.periodic.*`, which cannot run in a transaction.
+fn commits_by_itself(query: &Query) -> bool {
+    let parts = [&query.first]
+        .into_iter()
+        .chain(query.unions.iter().map(|union| &union.query));
+    let commits = |clause: &Clause| match clause {
+        Clause::Call(call) => call.name.to_string().starts_with("apoc.periodic."),
+        Clause::Subquery(call) => call.transactions.is_some(),
+        _ => false,
+    };
+    parts.flat_map(|part| &part.clauses).any(commits)
+        || query.next.as_deref().is_some_and(commits_by_itself)
+}
+
 impl Line {
     fn part(self, database: &Database, graph: &Arc<Graph>) -> Part {
-        let mut words = self
-            .text
-            .split(|letter: char| !letter.is_ascii_alphabetic());
         match &self.tree.body {
             StatementBody::Administration(_) => Part::Settings(vec![self]),
             StatementBody::Schema(_) => Part::Alone(Box::new(self)),
             _ if effect_of(database, graph, &self.text) == Some(Effect::Administration) => {
                 Part::Settings(vec![self])
             }
-            _ if words
-                .any(|word| word.eq_ignore_ascii_case("TRANSACTIONS") || word == "periodic") =>
-            {
-                Part::Alone(Box::new(self))
-            }
+            StatementBody::Query(query) if commits_by_itself(query) => Part::Alone(Box::new(self)),
             _ => Part::Data(vec![self]),
         }
     }
@@ -156,6 +164,15 @@ impl Line {
     fn has_failed(&self, error: QueryError) -> QueryError {
         match error {
             QueryError::Cancelled => error,
+            // The caller administers, so the refusal is that of `Confined`.
+            QueryError::Refused(Refusal::Forbidden(reason))
+                if reason.contains("the built-in role `admin`") =>
+            {
+                refused(format!(
+                    "line {} of the change: a release changes one graph, so it cannot call procedures that administer the server",
+                    self.number
+                ))
+            }
             _ => refused(format!(
                 "line {} of the change has failed: {}",
                 self.number,

@@ -92,7 +92,12 @@ impl Operator<'_, '_> {
             Ok(recorded) => Ok((
                 recorded,
                 format!(
-                    "the change is rehearsed on graph `{}`",
+                    "the change{} is rehearsed on graph `{}`",
+                    if parts.is_empty() {
+                        ", which has no statement,"
+                    } else {
+                        ""
+                    },
                     release.record.text("candidateName")
                 ),
             )),
