@@ -360,17 +360,20 @@ impl Identity {
             return Ok(());
         };
         let authorizer = UserAuthorizer::new(principal, directory, Arc::clone(graph));
-        let mut last = Decision::Allow;
+        let mut first = None;
         for action in Action::ALL {
-            last = authorizer
+            let decision = authorizer
                 .decide(&[action])
                 .map_err(|refusal| of_refusal(&refusal))?;
             // A password to be changed is told of with the statement: it may be the one that changes it.
-            if matches!(last, Decision::Allow | Decision::MustChangePassword) {
+            if matches!(decision, Decision::Allow | Decision::MustChangePassword) {
                 return Ok(());
             }
+            first.get_or_insert(decision);
         }
-        last.into_result().map_err(|refusal| of_refusal(&refusal))
+        first
+            .map_or(Ok(()), Decision::into_result)
+            .map_err(|refusal| of_refusal(&refusal))
     }
 
     /// Those of some graphs whose names may be told.
