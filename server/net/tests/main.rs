@@ -18,6 +18,7 @@ mod policies;
 mod privacy;
 mod psi;
 mod query_api;
+mod releases;
 mod rights;
 mod secrets;
 mod tenants;

@@ -1,1 +1,0 @@
-//! Releases on a database of this process.
