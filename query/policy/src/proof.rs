@@ -147,6 +147,7 @@ const fn is_exact(test: &Test) -> bool {
 fn having(key: Arc<str>, value: Value) -> Choice {
     let fact = match value {
         Value::Null => format!("has no `{key}`"),
+        Value::String(ref text) => format!("has `{key}` = {text:?}"),
         _ => format!("has `{key}` = {}", to_text(&value)),
     };
     let decide = move |atom: &Predicate| match atom {

@@ -1,6 +1,6 @@
 //! The file `case.toml`, and the database that it describes. Paths in it are relative to its folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum as _;
@@ -21,7 +21,7 @@ use crate::demo::{self, Size};
 use crate::evidence::read_text;
 use crate::failure::{Failure, Kind};
 use crate::moment::parse_instant;
-use crate::policy::{Case, Sandbox, User};
+use crate::policy::{Case, Sandbox, User, in_place};
 use crate::session::{open, open_or_create};
 use crate::{builds, scratch, settings};
 
@@ -79,6 +79,16 @@ pub(super) fn check(path: &Path, records: bool, checks: &mut Checks) -> Result<(
         return Err(wrong(
             "there are no [[queries]], [[proofs]], [[budgets]] or [[receipts]] to check",
         ));
+    }
+    let mut names = BTreeSet::new();
+    let mut all = file
+        .queries
+        .iter()
+        .map(|it| &it.name)
+        .chain(file.proofs.iter().map(|it| &it.name))
+        .chain(file.budgets.iter().map(|it| &it.name));
+    if let Some(name) = all.find(|name| !names.insert(*name)) {
+        return Err(wrong(&format!("two checks have the name `{name}`")));
     }
     let sandbox = &begin(&file, path).map_err(|failure| wrong(failure.reason()))?;
     let mut last = None;
@@ -228,7 +238,8 @@ fn load(
         let transaction = engine
             .begin(sandbox.graph(), options.clone())
             .map_err(|error| failed("", error))?;
-        for text in statements {
+        for statement in statements {
+            let text = &in_place(script, statement);
             engine
                 .run_in(
                     &transaction,

@@ -82,6 +82,12 @@ fn cases_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     if is_case(folder) {
         return Ok(vec![folder.to_owned()]);
     }
+    if folder.is_file() {
+        return Err(Failure::of(
+            Kind::Usage,
+            format!("{} is a file; name its folder", folder.display()),
+        ));
+    }
     let entries = std::fs::read_dir(folder).map_err(|error| {
         Failure::of(
             Kind::Usage,

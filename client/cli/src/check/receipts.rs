@@ -46,6 +46,11 @@ impl SavedReceipt {
         if let Some(query) = self.query.as_ref().filter(|_| records) {
             record(sandbox, query, file, key)?;
         }
+        if self.query.is_some() && !file.exists() {
+            return Ok(Verdict::Failed(
+                "the receipt is missing; `check --record` writes it".to_owned(),
+            ));
+        }
         let checked = evidence::receipt(file, key)?;
         let opening = checked
             .check_opening(&evidence::read(&opening_of(file))?)

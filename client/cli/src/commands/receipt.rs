@@ -97,7 +97,9 @@ pub(super) fn ask_about(
         .insert("opening".to_owned(), opening);
     match use_graph_of(session, &statement)? {
         true => Ok(()),
-        false => Err(Failure::new("no graph here has this receipt for you")),
+        false => Err(Failure::new(
+            "no graph here has this receipt for you; if a release has retired its graph, ask an administrator",
+        )),
     }
 }
 

@@ -14,7 +14,9 @@ const SCRIPT: &str = include_str!("all.sh");
 pub fn show(data: &Path) -> Result<(), Failure> {
     let cannot = |error| Failure::new(format!("cannot run the demo's script with sh: {error}"));
     let folder = scratch::folder("retrograph-demo")?;
-    scratch::copy(data, &folder.path().join("data"))?;
+    let copy = folder.path().join("data");
+    scratch::copy(data, &copy)?;
+    scratch::detach(&copy)?.flush()?;
     let script = folder.path().join("all.sh");
     std::fs::File::create(&script)
         .and_then(|mut file| file.write_all(SCRIPT.as_bytes()))

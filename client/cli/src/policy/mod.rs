@@ -3,5 +3,5 @@
 mod sandbox;
 mod suite;
 
-pub use sandbox::Sandbox;
+pub use sandbox::{Sandbox, in_place};
 pub use suite::{Case, Suite, User};

@@ -231,10 +231,8 @@ impl Sandbox {
     ) -> Result<usize, Failure> {
         let statements = split_statements(script);
         for statement in &statements {
-            // With the lines before it left blank, errors have their places in the file.
-            let before = &script[..statement.as_ptr().addr() - script.as_ptr().addr()];
-            let line = before.matches('\n').count();
-            let text = "\n".repeat(line) + statement;
+            let text = in_place(script, statement);
+            let line = text.len() - statement.len();
             let (roles, graphs) = named_in(&text);
             self.add_named(&roles, &graphs, may_add)?;
             let failed = |error| {
@@ -263,6 +261,12 @@ impl Sandbox {
             .filter(|role| may_add(role))
             .try_for_each(|role| self.add_role(role))
     }
+}
+
+/// A statement of a script after as many empty lines as come before it, so that errors have their places in the file.
+pub fn in_place(script: &str, statement: &str) -> String {
+    let before = &script[..statement.as_ptr().addr() - script.as_ptr().addr()];
+    "\n".repeat(before.matches('\n').count()) + statement
 }
 
 fn no_folder(error: std::io::Error) -> Failure {

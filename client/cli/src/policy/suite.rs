@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 
 use retrograph_engine::{Output, Parameters, QueryError};
 use retrograph_errors::ErrorCode;
+use retrograph_server::{DatabaseError, StoredPolicy};
 use serde::Deserialize;
 
 use super::Sandbox;
 use crate::evidence::read_text;
 use crate::failure::{Failure, Kind, chain};
 use crate::json::Json;
+use crate::terminal;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -44,6 +46,7 @@ pub struct Case {
     user: Option<String>,
     purpose: Option<String>,
     query: String,
+    #[serde(default, deserialize_with = "cypher_list")]
     rows: Option<String>,
     #[serde(default)]
     refused: bool,
@@ -52,6 +55,12 @@ pub struct Case {
     /// Whether the order of the rows counts.
     #[serde(default)]
     ordered: bool,
+}
+
+fn cypher_list<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {
+    String::deserialize(from).map(Some).map_err(|_| {
+        serde::de::Error::custom("rows are a Cypher list in quotes, such as \"[[80]]\"")
+    })
 }
 
 /// A test file whose policies, data and users are in a sandbox.
@@ -108,6 +117,22 @@ impl Sandbox {
         for policy in policies {
             self.apply(&path.with_file_name(policy), &is_held)?;
         }
+        let group = self.database().group_number(self.graph());
+        let stored = StoredPolicy::all_at(
+            self.database().system_graph(),
+            self.database().system_graph().latest(),
+        )
+        .map_err(DatabaseError::from)?;
+        if !stored.is_empty()
+            && !stored
+                .iter()
+                .any(|policy| group.is_some_and(|group| policy.is_of(group)))
+        {
+            terminal::complain(&format!(
+                "warning: {}: all policies are about other graphs than `graph`",
+                path.display()
+            ));
+        }
         for (name, user) in users {
             self.add_user(name, &user.roles)?;
             let parameters = Parameters::from([
@@ -142,6 +167,16 @@ impl Sandbox {
 impl Case {
     /// Refuses a case that does not expect exactly one outcome.
     pub fn validate(&self) -> Result<(), String> {
+        if self
+            .fails
+            .as_ref()
+            .is_some_and(|part| part.trim().is_empty())
+        {
+            return Err(format!(
+                "`fails` of the case `{}` is empty, and would accept any failure",
+                self.name
+            ));
+        }
         match [self.rows.is_some(), self.refused, self.fails.is_some()]
             .into_iter()
             .filter(|is_given| *is_given)

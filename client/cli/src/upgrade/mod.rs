@@ -18,12 +18,15 @@ use self::earlier::Release;
 use crate::args::PlanArguments;
 use crate::conversation::Conversation as _;
 use crate::failure::{Failure, Kind, chain};
-use crate::output::print_table;
+use crate::output::{Format, print_table};
 use crate::progress::Progress;
 use crate::remote::{Place, Remote};
 use crate::session::open_to_read;
 use crate::settings::SettingArguments;
 use crate::terminal;
+
+/// The width of a finding in a table.
+const LINE_MAX: usize = 90;
 
 /// How much a finding matters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +43,29 @@ struct Finding {
     topic: &'static str,
     subject: String,
     text: String,
+}
+
+impl Finding {
+    /// Its rows in a table for people. A long text goes on in further rows.
+    fn wrapped(&self) -> Vec<[Value; 4]> {
+        let mut lines = Vec::<String>::new();
+        for word in self.text.split_whitespace() {
+            match lines
+                .last_mut()
+                .filter(|line| line.len() + word.len() < LINE_MAX)
+            {
+                Some(line) => *line += &format!(" {word}"),
+                None => lines.push(word.to_owned()),
+            }
+        }
+        let heads = [[self.topic, &self.subject, self.level.name()]]
+            .into_iter()
+            .chain(std::iter::repeat([""; 3]));
+        heads
+            .zip(&lines)
+            .map(|([topic, subject, level], line)| [topic, subject, level, line].map(Value::from))
+            .collect()
+    }
 }
 
 impl Level {
@@ -119,10 +145,14 @@ pub fn plan(data: Option<&Path>, place: &Place, arguments: &PlanArguments) -> Re
     findings.extend(receipts(&database, arguments.sample)?);
     findings.extend(members(&database, place)?);
     let row = |it: &Finding| [it.topic, &it.subject, it.level.name(), &it.text].map(Value::from);
+    let rows = findings.iter().flat_map(|finding| match arguments.output {
+        Format::Table => finding.wrapped(),
+        _ => vec![row(finding)],
+    });
     print_table(
         arguments.output,
         &["topic", "subject", "level", "finding"],
-        findings.iter().map(row),
+        rows,
     )?;
     match findings
         .iter()
@@ -174,6 +204,7 @@ fn formats(changes: &[FormatChange], level: Option<u32>, known: u32) -> Vec<Find
     let (importance, text) = match level.unwrap_or(NEWEST_FORMAT) {
         _ if known == 1 => (Level::Warning, "the first command of this program that opens the data, whatever format_level is; to go back, keep a copy of the stopped data directory".to_owned()),
         _ if opened > known => (Level::Warning, format!("the first start of this program, or of the last member of a cluster; set format_level = {known} to put that off")),
+        _ if known >= NEWEST_FORMAT => (Level::Note, "none, because the data has the newest format already".to_owned()),
         level if level <= known => (Level::Note, format!("none while format_level = {level} is in force, from the first command of this program on; it comes when you remove that setting")),
         _ => (Level::Warning, format!("the first use of a feature with a format above {known}, such as a fork, a policy or an alias; set format_level = {known} to refuse those")),
     };
