@@ -26,8 +26,8 @@ def lines(commit: str) -> Iterator[tuple[str, str, str]]:
         if signature := re.match(r"\| `([\w.]+)\(", row):
             yield kind, signature[1], ""
     for path in git("ls-tree", "-r", "--name-only", commit, "server/proto/proto/retrograph").splitlines():
-        for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", git("show", f"{commit}:{path}"), re.M | re.S):
-            for method in re.findall(r"^ *rpc (\w+)", body, re.M):
+        for service, body in re.findall(r"^service (\w+) \{(.*?)^\}", git("show", f"{commit}:{path}"), re.MULTILINE | re.DOTALL):
+            for method in re.findall(r"^ *rpc (\w+)", body, re.MULTILINE):
                 yield "gRPC method", f"{service}.{method}", ""
     versions = git("show", f"{commit}:server/bolt/src/version.rs").split("pub const SUPPORTED")[1].split("];")[0]
     for major, minor in re.findall(r"Version::new\((\d+), (\d+)\)", versions):
