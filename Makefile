@@ -30,7 +30,7 @@ EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
 CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot gds formats psi duckdb gauntlet docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package feeds releases spark differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package feeds releases alerts spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -189,6 +189,10 @@ feeds: test-programs #> Run the reference adapters on GLEIF and ROR under DATA_D
 releases: test-programs #> Release changes on a cluster under load, read flags with OpenFeature, plan upgrades of the stores under COMPAT_DIR, and run drills
 	PYTHONPATH=scripts REQUIREMENTS=scripts/releases/requirements.txt scripts/python.sh --or-skip releases \
 		-m releases $(TARGET)/debug/retrograph
+
+.PHONY: alerts
+alerts: test-programs #> Have Prometheus and Alertmanager turn a job, a policy change and a crash into notifications
+	PYTHONPATH=scripts scripts/python.sh --or-skip alerts -m alerts $(TARGET)/debug/retrograph
 
 .PHONY: formats
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
