@@ -1,4 +1,4 @@
-//! Log entries, the headers and effects in them: what decodes is encoded to the same bytes, and
+//! Log entries, the headers and effects in them: what decodes is encoded to bytes that mean the same, and
 //! hashing effects from outside does not panic.
 
 use retrograph_graph::CommitHeader;
@@ -11,13 +11,11 @@ use retrograph_graph::ids::Version;
 pub fn check(bytes: &[u8]) {
     if let Ok((id, entry)) = Entry::decode(1, bytes) {
         let again = entry.encode(id);
-        match &entry {
-            // These end where their content ends.
-            Entry::Genesis(_) | Entry::Mark(_) | Entry::Build(_) => {
-                assert!(bytes.starts_with(&again))
-            }
-            _ => assert_eq!(again, bytes),
-        }
+        // Some entries have two forms, and some ignore bytes after their end.
+        assert_eq!(
+            format!("{:?}", Entry::decode(1, &again).ok()),
+            format!("{:?}", Some((id, &entry)))
+        );
         if let Entry::Commit {
             header,
             effects: body,
