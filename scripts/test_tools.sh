@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the tools of the system that tests need, when run as root on Debian or Ubuntu: those for power cuts and full
-# disks, for networks that can be cut, for certificates and for environments of Python, PostgreSQL and Prometheus. This
-# script never fails, because a test that lacks a tool reports itself as skipped.
+# disks, for networks that can be cut, for certificates and for environments of Python, PostgreSQL, Prometheus and
+# Alertmanager. This script never fails, because a test that lacks a tool reports itself as skipped.
 set -euo pipefail
 command -v apt-get >/dev/null && [ "$(id -u)" = 0 ] || exit 0
 
@@ -12,20 +12,34 @@ for tool in xfs_io=xfsprogs mkfs.ext4=e2fsprogs mount=mount losetup=mount falloc
 done
 python3 -c 'import ensurepip' 2>/dev/null || missing[python3-venv]=1
 command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing[postgresql]=1
-((${#missing[@]})) || ! command -v prometheus >/dev/null || exit 0
+# Installing these packages would start services that listen on all addresses, so only their programs are unpacked.
+declare -A unpacked=()
+for tool in prometheus=prometheus promtool=prometheus prometheus-alertmanager=prometheus-alertmanager \
+  amtool=prometheus-alertmanager; do
+  command -v "${tool%=*}" >/dev/null || unpacked[${tool%=*}]=${tool#*=}
+done
+# Debian's Alertmanager does not start without its templates.
+templates=usr/share/prometheus/alertmanager
+if [ ! -f "/$templates/default.tmpl" ] && grep -qsF "/$templates" "$(command -v prometheus-alertmanager)"; then
+  unpacked[prometheus-alertmanager]=prometheus-alertmanager
+fi
+((${#missing[@]} + ${#unpacked[@]})) || exit 0
 
 # One source that does not answer fails the update, though the others may have all that is needed.
 apt-get update -qq >&2 || true
 
-# Installing this package would start a service that listens on all addresses, so only its program is unpacked.
-if ! command -v prometheus >/dev/null; then
-  echo "test tools: unpacking prometheus" >&2
+for tool in "${!unpacked[@]}"; do
+  echo "test tools: unpacking $tool" >&2
   folder=$(mktemp -d)
-  (cd "$folder" && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb . &&
-    install usr/bin/prometheus /usr/local/bin/) >&2 ||
-    echo "test tools: prometheus cannot be unpacked, so the tests that need it will be skipped." >&2
+  # Newer releases of Debian have promtool in a package of its own.
+  package=${unpacked[$tool]}
+  if apt-cache show "$tool" 2>/dev/null | grep '^Filename:' >/dev/null; then package=$tool; fi
+  (cd "$folder" && apt-get download -qq "$package" && dpkg-deb -x ./*.deb . &&
+    install "usr/bin/$tool" /usr/local/bin/ &&
+    if [ -f "$templates/default.tmpl" ]; then install -D -m 644 -t "/$templates" "$templates"/*.tmpl; fi) >&2 ||
+    echo "test tools: $tool cannot be unpacked, so the tests that need it will be skipped." >&2
   rm -rf "$folder"
-fi
+done
 
 ((${#missing[@]})) || exit 0
 echo "test tools: installing ${!missing[*]}" >&2
