@@ -32,7 +32,15 @@ impl Database {
         check_name(name)?;
         let _opening = self.opening.lock();
         self.check_free(name)?;
-        let by = doing(by, format!("create graph `{name}`"));
+        self.add_graph(name, doing(by, format!("create graph `{name}`")))
+    }
+
+    /// Lists and opens a new graph. The caller holds the lock `opening`.
+    pub(crate) fn add_graph(
+        &self,
+        name: &str,
+        by: CommitInfo,
+    ) -> Result<Arc<Graph>, DatabaseError> {
         let founders = self.voters();
         let info = registry::add(&self.engine, self.system.graph(), name, &founders, by)?;
         let graph = self.open_graph(&info)?;

@@ -31,6 +31,7 @@ mod group_location;
 mod health;
 mod holds;
 mod index_builder;
+mod internal_graphs;
 mod keyring;
 mod maintenance;
 mod procedures;
@@ -69,9 +70,9 @@ pub use keyring::{
     subject_key, text_domain,
 };
 pub use receipts::{
-    Difference, JobKind, JobState, JobStep, KeptOpening, Receipt, ReceiptError, ReceiptPolicy,
-    RecordedRequest, Recorder, Replay, ReplayError, Scope, Traffic, Verdict, Wanted, Withheld,
-    check_openings, is_time_observed, is_uncommitted, ledger_name, policies_in_force,
+    Difference, JobKind, JobProgress, JobState, JobStep, KeptOpening, Receipt, ReceiptError,
+    ReceiptPolicy, RecordedRequest, Recorder, Replay, ReplayError, Scope, Traffic, Verdict, Wanted,
+    Withheld, check_openings, is_time_observed, is_uncommitted, ledger_name, policies_in_force,
     read_parameters, recorded_signing_keys, spend_of, write_output, write_parameters,
 };
 pub use registry::policies::{StoredPolicy, StoredPrivilege};

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use retrograph_engine::{
-    Control, OpenTransaction, Parameters, QueryError, RowSink, RunOptions, RuntimeError, Views,
+    Control, OpenTransaction, Output, Parameters, QueryError, RowSink, RunOptions, RuntimeError,
+    Views,
 };
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
@@ -144,6 +145,25 @@ impl Records<'_> {
         )?;
         Ok(found.0)
     }
+
+    /// The rows of a statement that has several columns.
+    ///
+    /// # Errors
+    /// The statement fails.
+    pub fn rows(&self, text: &str) -> Result<Vec<Vec<Output>>, QueryError> {
+        let (engine, mut found) = (
+            self.database.engine(),
+            retrograph_engine::Collected::default(),
+        );
+        engine.run_in(
+            &self.transaction,
+            text,
+            &Parameters::new(),
+            &RunOptions::default(),
+            &mut found,
+        )?;
+        Ok(found.rows)
+    }
 }
 
 impl Database {
@@ -163,6 +183,14 @@ impl Database {
             is_read_only: true,
             ..RunOptions::default()
         })
+    }
+
+    /// A transaction on `system` in which a change is tried out. It is never committed.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn draft_records(&self) -> Result<Records<'_>, QueryError> {
+        self.begin_records(RunOptions::default())
     }
 
     /// Runs `work` in a serializable transaction on `system`, and commits it durably unless `work` fails. Returns the version, too.

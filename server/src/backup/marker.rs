@@ -81,6 +81,10 @@ impl BackupNote {
         for info in database.graphs()? {
             database.check_checksums(&info.name)?;
         }
+        for info in database.internal_graphs()? {
+            // It becomes a new incarnation when it is opened.
+            database.stored_graph(&info)?;
+        }
         database.flush()?;
         let (directory, path) = (database.path(), database.path().join(FILE));
         let removed = fs::remove_file(&path).and_then(|()| sync_directory(directory));

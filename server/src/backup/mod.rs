@@ -142,7 +142,9 @@ impl Database {
             let copied = group.map(|group| copy(id, &group).map(drop)).transpose();
             let is_dropped = self.list()?.of_group(id).is_none();
             match copied {
-                Ok(None) if !is_dropped => missing.push(info.name.to_string()),
+                Ok(None) if !(is_dropped || info.is_internal()) => {
+                    missing.push(info.name.to_string())
+                }
                 Err(_) if is_dropped => directory.remove_group(id)?,
                 copied => drop(copied?),
             }
@@ -191,13 +193,13 @@ fn complete(path: &Path) -> Result<Vec<(Arc<str>, Version)>, DatabaseError> {
     }
     let copied = database.directory.all_groups()?;
     let mut graphs = Vec::new();
-    for info in database.graphs()? {
+    for info in database.stored_graphs()? {
         if copied.contains(&GroupId(info.group)) {
-            let version = database.graph(&info.name)?.latest();
-            graphs.push((info.name, version));
+            let version = database.stored_graph(&info)?.latest();
+            graphs.extend((!info.is_internal()).then_some((info.name, version)));
         } else {
             // It was dropped meanwhile, or is on other members.
-            database.drop_graph(&info.name)?;
+            database.drop_stored_graph(&info)?;
         }
     }
     database.flush()?;

@@ -101,9 +101,9 @@ impl Database {
         let database = Self::open(path, options)?;
         let system = database.system.graph();
         let id = registry::add_member(&database.engine, system, address)?;
-        for info in database.graphs()? {
+        for info in database.stored_graphs()? {
             // Opened, so that its log is shortened: others get its state, not the files of old imports.
-            database.graph(&info.name)?;
+            database.stored_graph(&info)?;
         }
         database.flush()?;
         drop(database);

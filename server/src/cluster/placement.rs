@@ -267,7 +267,7 @@ impl Database {
     /// the others.
     fn follow_list(&self) -> Result<(), DatabaseError> {
         let mut followed = Ok(());
-        for info in self.list()?.all() {
+        for info in self.stored_graphs()? {
             followed = self.follow_listed(GroupId(info.group)).and(followed);
         }
         let _opening = self.opening.lock();

@@ -123,9 +123,9 @@ impl Database {
         }
         // Before the others are gone: then this member is to hold all graphs, also those that it never had.
         let copied = database.directory.all_groups()?;
-        for info in database.graphs()? {
+        for info in database.stored_graphs()? {
             if !copied.contains(&GroupId(info.group)) {
-                database.drop_graph(&info.name)?;
+                database.drop_stored_graph(&info)?;
                 report(&info.name, "is lost", "this member had no copy of it");
             }
         }
@@ -138,8 +138,8 @@ impl Database {
             database.drain_member(id, false, registry::own())?;
         }
         let mut graphs = Vec::new();
-        for info in database.graphs()? {
-            let (graph, begun) = (database.graph(&info.name)?, Instant::now());
+        for info in database.stored_graphs()? {
+            let (graph, begun) = (database.stored_graph(&info)?, Instant::now());
             // It has applied its whole log, and turned, once it leads.
             let mut progress = (graph.applied().index, begun);
             while !graph.is_leading() {
@@ -151,7 +151,9 @@ impl Database {
                 std::thread::sleep(PAUSE);
             }
             let applied = graph.applied();
-            graphs.push((info.name, applied.version, applied.time));
+            if !info.is_internal() {
+                graphs.push((info.name, applied.version, applied.time));
+            }
         }
         database.flush()?;
         fs::remove_file(&unfinished).map_err(unwritten)?;

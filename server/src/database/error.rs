@@ -125,6 +125,9 @@ pub enum DatabaseError {
         "aliases and releases need format 10: upgrade all members, and start them without --format-level"
     )]
     AliasFormatHeld,
+    /// A member may not know internal graphs.
+    #[error("all members must run this version first, without `general.format_level`")]
+    InternalGraphHeld,
     /// There is no such alias.
     #[error("there is no alias `{0}`; SHOW ALIASES FOR DATABASES lists them")]
     NoSuchAlias(Arc<str>),

@@ -62,7 +62,7 @@ pub use records::recorded_signing_keys;
 use rows::HashedRows;
 
 pub(crate) use jobs::record_builds;
-pub use jobs::{JobKind, JobState, JobStep};
+pub use jobs::{JobKind, JobProgress, JobState, JobStep};
 pub use openings::{KeptOpening, check_openings};
 use pins::{Pins, Trailer};
 pub use pins::{is_time_observed, is_uncommitted, policies_in_force};

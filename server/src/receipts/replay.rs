@@ -161,6 +161,26 @@ impl Database {
         self.replay_until(graph, statement, opening, against, &Replayer::default())
     }
 
+    /// The verdict alone, of a query that may be ended early.
+    ///
+    /// # Errors
+    /// As [`Self::replay`].
+    pub fn verdict_on(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+        ending: Ending,
+    ) -> Result<Verdict, ReplayError> {
+        let replayer = Replayer {
+            ending,
+            visibility: None,
+        };
+        Ok(self
+            .replay_until(graph, statement, opening, None, &replayer)?
+            .verdict)
+    }
+
     /// The same for a procedure, whose query may be ended.
     pub(super) fn replay_until(
         &self,

@@ -15,7 +15,9 @@ use crate::database::DatabaseError;
 #[derive(Default)]
 pub(crate) struct GraphList {
     by_name: Vec<GraphInfo>,
-    /// The place of each group among these.
+    /// No name finds these.
+    internal: Vec<GraphInfo>,
+    /// The place of each group among the former.
     places: HashMap<GroupId, usize>,
     aliases: BTreeMap<Arc<str>, GroupId>,
     standby: HashSet<GroupId>,
@@ -26,11 +28,14 @@ pub(crate) struct GraphList {
 impl GraphList {
     pub(crate) fn read(system: &Arc<Graph>) -> Result<Self, RegistryError> {
         let read = system.read_latest();
-        let by_name = list_in(system, &read)?;
+        let (internal, by_name): (Vec<_>, Vec<_>) = list_in(system, &read)?
+            .into_iter()
+            .partition(GraphInfo::is_internal);
         let groups = by_name.iter().map(|info| GroupId(info.group));
         let mut list = Self {
             places: groups.zip(0..).collect(),
             by_name,
+            internal,
             ..Self::default()
         };
         let [name, group, standby, frozen] =
@@ -56,7 +61,11 @@ impl GraphList {
         Ok(list)
     }
 
-    /// All, by name.
+    pub(crate) fn internal(&self) -> &[GraphInfo] {
+        &self.internal
+    }
+
+    /// All that have names for users, by name.
     pub(crate) fn all(&self) -> &[GraphInfo] {
         &self.by_name
     }
@@ -83,7 +92,8 @@ impl GraphList {
     }
 
     pub(crate) fn of_group(&self, group: GroupId) -> Option<&GraphInfo> {
-        self.places.get(&group).map(|&place| &self.by_name[place])
+        let named = self.places.get(&group).map(|&place| &self.by_name[place]);
+        named.or_else(|| self.internal.iter().find(|info| info.group == group.0))
     }
 
     pub(crate) fn is_alias(&self, name: &str) -> bool {

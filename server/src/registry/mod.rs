@@ -8,6 +8,7 @@
 //!                                                for how many microseconds history is kept, if not for ever; what share of answers is stated, and whether a query fails
 //!                                                without; from which group it was forked, and the last version of that
 //! (:Graph {standby, frozen})                    whether only administrators may name it, and why it takes no commits
+//! (:InternalGraph {name, group, …})               a graph of the program's own, which earlier programs do not see
 //! (:Alias {name, group})                         another name of the graph of a group
 //! (:DroppedGraph {name, group})                  one that was, whose files may still be there, or is not whole yet
 //! (:LastGroup {group})                           the highest group ever given: none is used again
@@ -47,6 +48,7 @@ pub(crate) use receipts::{Stating, has_role, set_stating, statings};
 pub(crate) const SYSTEM_GROUP: GroupId = GroupId(0);
 
 const LABEL: &str = "Graph";
+const INTERNAL: &str = "InternalGraph";
 const DROPPED: &str = "DroppedGraph";
 const NAME: &str = "name";
 const GROUP: &str = "group";
@@ -83,7 +85,7 @@ pub(crate) fn founders(system: &Arc<Graph>, group: GroupId) -> Result<Members, R
     let read = system.read_latest();
     let keys = [GROUP, FOUNDERS].map(|name| key(&read, name));
     let mut members = Members::default();
-    for node in nodes(&read, LABEL)? {
+    for node in graph_nodes(&read)? {
         let element = ElementId::Node(node);
         if property(&read, element, keys[0])? != Value::Int(group.0.cast_signed()) {
             continue;
@@ -248,13 +250,19 @@ impl RegistryError {
     }
 }
 
-/// Every graph but `system`, by name.
+/// Every graph but `system`, by name, with the internal ones.
 pub(crate) fn list(system: &Arc<Graph>) -> Result<Vec<GraphInfo>, RegistryError> {
     list_in(system, &system.read_latest())
 }
 
 impl GraphInfo {
-    /// The graphs that there were at a version of `system`, by name.
+    /// Whether it is [internal](crate::Database::internal_graph). No other name begins with an underscore.
+    #[must_use]
+    pub fn is_internal(&self) -> bool {
+        self.name.starts_with('_')
+    }
+
+    /// The graphs that there were at a version of `system`, by name, with the internal ones.
     ///
     /// # Errors
     /// The system graph cannot be read at that version.
@@ -263,10 +271,14 @@ impl GraphInfo {
     }
 }
 
+fn graph_nodes(read: &GraphRead) -> Result<Vec<NodeId>, RegistryError> {
+    Ok([nodes(read, LABEL)?, nodes(read, INTERNAL)?].concat())
+}
+
 fn list_in(system: &Arc<Graph>, read: &GraphRead) -> Result<Vec<GraphInfo>, RegistryError> {
     let keys = [NAME, GROUP, INCARNATION, CREATED].map(|name| key(read, name));
     let mut graphs = Vec::new();
-    for node in nodes(read, LABEL)? {
+    for node in graph_nodes(read)? {
         graphs.push(info(system, read, node, keys)?);
     }
     graphs.sort_by(|a, b| a.name.cmp(&b.name));
@@ -446,21 +458,25 @@ pub(crate) fn add(
         0 => Value::Null,
         _ => Value::List(founders.collect()),
     };
-    let text = "CREATE (:Graph {name: $name, group: $group, incarnation: 1, created: $created, founders: $founders}) \
-                MERGE (last:LastGroup) SET last.group = $group";
+    let info = GraphInfo {
+        name: name.into(),
+        group,
+        incarnation: 1,
+        created,
+    };
+    let label = if info.is_internal() { INTERNAL } else { LABEL };
+    let text = format!(
+        "CREATE (:{label} {{name: $name, group: $group, incarnation: 1, created: $created, founders: $founders}}) \
+                MERGE (last:LastGroup) SET last.group = $group"
+    );
     let parameters = [
         ("name", name.into()),
         ("group", Value::Int(group.cast_signed())),
         ("created", Value::Int(created.0)),
         ("founders", founders),
     ];
-    change(engine, system, by, text, parameters)?;
-    Ok(GraphInfo {
-        name: name.into(),
-        group,
-        incarnation: 1,
-        created,
-    })
+    change(engine, system, by, &text, parameters)?;
+    Ok(info)
 }
 
 /// Gives a group to a graph that is being made from another. It counts as dropped until [`add_fork`].
@@ -586,6 +602,23 @@ pub(crate) fn remove(
         ("group", Value::Int(info.group.cast_signed())),
     ];
     change(engine, system, by, text, parameters)
+}
+
+/// Takes an internal graph off the list.
+pub(crate) fn remove_internal(
+    engine: &Engine,
+    system: &Arc<Graph>,
+    info: &GraphInfo,
+) -> Result<(), RegistryError> {
+    let text = "MATCH (g:InternalGraph {group: $group}) CREATE (:DroppedGraph {name: g.name, group: $group}) DELETE g";
+    let by = doing(own(), "drop an internal graph".to_owned());
+    change(
+        engine,
+        system,
+        by,
+        text,
+        [("group", Value::Int(info.group.cast_signed()))],
+    )
 }
 
 /// Gives a graph another name, in what was granted on it too.

@@ -16,6 +16,7 @@ use retrograph_policy::Digest;
 use sha2::{Digest as _, Sha256};
 
 use super::{GROUP, NAME, RegistryError, key, nodes, property};
+use crate::Record;
 
 const CURRENT: &str = "Policy";
 const FORMER: &str = "FormerPolicy";
@@ -105,6 +106,12 @@ impl StoredPolicy {
                 .zip(values)
                 .filter_map(|(key, value)| Some((key, value?))),
         )
+    }
+
+    /// The policy whose node has these properties.
+    #[must_use]
+    pub fn of_record(record: &Record) -> Option<Self> {
+        Self::of_values(KEYS.map(|key| record.value(key)))
     }
 
     fn of_values([group, texts @ ..]: [Value; 9]) -> Option<Self> {

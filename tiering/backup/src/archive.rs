@@ -321,6 +321,7 @@ fn local_graphs(database: &Database) -> Result<(Vec<Local>, Option<BackupError>)
     let listed = database
         .held_graphs()?
         .into_iter()
+        .chain(database.internal_graphs()?)
         .map(|info| (info.group, info.name));
     let (mut locals, mut unusable) = (Vec::new(), None);
     for (group, name) in listed.chain([(SYSTEM_GROUP, SYSTEM.into())]) {

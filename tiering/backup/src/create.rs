@@ -26,7 +26,7 @@ impl Backups {
         let begun = name::now();
         let uploader = Uploader::new(repository, job, self.options.renew_after)?;
         let mut tried: BTreeMap<u64, Option<Snapshot>> = BTreeMap::new();
-        let mut listed = self.database.graphs()?;
+        let mut listed = self.database.stored_graphs()?;
         // `system` comes last, so that no right in the backup is older than the data. It may list graphs that are newer still.
         let (mut system, directory) = loop {
             let is_due = |info: &GraphInfo, tried: &BTreeMap<_, _>| {
@@ -110,7 +110,7 @@ impl Backups {
                 if job.check().is_ok()
                     && self
                         .database
-                        .graphs()?
+                        .stored_graphs()?
                         .iter()
                         .all(|other| other.group != info.group) =>
             {

@@ -76,8 +76,8 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
     let known = known.transpose()?;
     let database = crate::session::open_to_read(data)?;
     let mut graphs = Vec::new();
-    for info in database.graphs()? {
-        graphs.push((Arc::clone(&info.name), database.graph(&info.name)?));
+    for info in database.stored_graphs()? {
+        graphs.push((Arc::clone(&info.name), database.stored_graph(&info)?));
     }
     graphs.push(("system".into(), Arc::clone(database.system_graph())));
     for (name, graph) in &graphs {

@@ -4,9 +4,11 @@
 mod builds;
 mod manifest;
 mod procedures;
+mod progress;
 mod step;
 mod verification;
 
 pub(crate) use builds::record_builds;
 pub(super) use procedures::procedures;
+pub use progress::JobProgress;
 pub use step::{JobKind, JobState, JobStep};

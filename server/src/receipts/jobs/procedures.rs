@@ -2,7 +2,6 @@
 //!
 //! Everybody sees their own; those who may audit see all.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
@@ -13,16 +12,14 @@ use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
 use super::manifest::manifest;
-use super::step::{JobKind, JobState, JobStep, all_steps, last_step};
+use super::progress::JobProgress;
+use super::step::{JobKind, JobState, JobStep, last_step};
 use super::verification;
 use crate::database::Database;
 use crate::procedures::{is_true, text};
 use crate::receipts::procedures::ledger_of;
 use crate::receipts::procedures::{int, listing, sees_all};
 use crate::registry;
-
-/// For how long after a step a job counts as running, in microseconds. Those who run one take steps more often.
-const RUNNING_MICROS: i64 = 60_000_000;
 
 /// What is told of a job.
 const COLUMNS: [(&str, Type); 11] = [
@@ -84,22 +81,11 @@ fn list(database: &Arc<Database>) -> Procedure {
         &COLUMNS,
         Box::new(|database, context, _, sink| {
             let graph = &ledger_of(database, context)?;
-            let mut jobs = BTreeMap::new();
-            all_steps(graph, |step| {
-                if sees(context, &step) {
-                    let job = (step.kind, step.job.clone());
-                    let started = jobs.get(&job).map_or(step.time, |(started, _)| *started);
-                    jobs.insert(job, (started, step));
-                }
-            })?;
+            let jobs = JobProgress::all(graph, |step| sees(context, step))?;
             let users = registry::users(database.system.graph());
             let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
-            for (started, last) in jobs.into_values() {
-                let state = match last.state {
-                    JobState::Unfinished if graph.now().0 - last.time < RUNNING_MICROS => "running",
-                    JobState::Unfinished => "at rest",
-                    ended => ended.name(),
-                };
+            for job in jobs {
+                let (state, JobProgress { started, last }) = (job.state(graph.now()), job);
                 let user = users.get(&*last.actor).cloned();
                 sink(vec![
                     Value::string(last.kind.name()),
@@ -112,7 +98,7 @@ fn list(database: &Arc<Database>) -> Procedure {
                     int(last.done),
                     last.total.map_or(Value::Null, int),
                     last.remark.map_or(Value::Null, Value::string),
-                    instant_utc(started),
+                    instant_utc(started.0),
                 ])?;
             }
             Ok(())

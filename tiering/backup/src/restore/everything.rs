@@ -132,6 +132,7 @@ fn assemble(
             .filter(|snapshot| target.admits(snapshot))
         {
             Some(snapshot) => graphs.push((snapshot, info.name)),
+            None if info.is_internal() => {}
             None => restored.missing.push(info.name.to_string()),
         }
     }

@@ -1,0 +1,53 @@
+//! How far the jobs of a graph have come.
+
+use std::collections::BTreeMap;
+
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::{Graph, GraphError};
+
+use super::step::{JobState, JobStep, all_steps};
+
+/// For how long after a step a job counts as running, in microseconds. Those who run one take steps more often.
+const RUNNING_MICROS: i64 = 60_000_000;
+
+/// A job as its steps describe it.
+#[derive(Clone, Debug)]
+pub struct JobProgress {
+    /// When its first step was stated.
+    pub started: SystemTime,
+    /// Its latest step.
+    pub last: JobStep,
+}
+
+impl JobProgress {
+    /// The jobs of a graph by kind and name, as far as their steps are wanted.
+    ///
+    /// # Errors
+    /// The ledger cannot be read.
+    pub fn all(
+        graph: &Graph,
+        is_wanted: impl Fn(&JobStep) -> bool,
+    ) -> Result<Vec<Self>, GraphError> {
+        let mut jobs = BTreeMap::<_, Self>::new();
+        all_steps(graph, |last| {
+            if is_wanted(&last) {
+                let job = (last.kind, last.job.clone());
+                let started = jobs
+                    .get(&job)
+                    .map_or(SystemTime(last.time), |known| known.started);
+                jobs.insert(job, Self { started, last });
+            }
+        })?;
+        Ok(jobs.into_values().collect())
+    }
+
+    /// `running`, `at rest`, or how it has ended.
+    #[must_use]
+    pub const fn state(&self, now: SystemTime) -> &'static str {
+        match self.last.state {
+            JobState::Unfinished if now.0 - self.last.time < RUNNING_MICROS => "running",
+            JobState::Unfinished => "at rest",
+            ended => ended.name(),
+        }
+    }
+}
