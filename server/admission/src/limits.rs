@@ -115,6 +115,16 @@ impl Limits {
         ]
     }
 
+    /// The limits that are set, by their names.
+    #[must_use]
+    pub fn named(&self) -> Vec<(&'static str, i64)> {
+        Self::NAMES
+            .into_iter()
+            .zip(self.values())
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect()
+    }
+
     /// Sets a limit by its name; none takes it away.
     ///
     /// # Errors

@@ -20,12 +20,15 @@ use crate::{reason, refused};
 const NAME_BYTES_MAX: usize = 63;
 
 /// The flag that the server itself reads, for a tenant as a whole.
-const PSI: &str = "psi";
+pub const PSI: &str = "psi";
 
 /// A flag of a tenant as it is now.
 #[derive(Clone, Debug)]
 pub struct Flag {
-    tenant: Arc<str>,
+    /// Its tenant.
+    pub tenant: Arc<str>,
+    /// When it goes off by itself.
+    pub until: Option<SystemTime>,
     /// Its name.
     pub name: Arc<str>,
     /// For how many of a hundred keys it is on.
@@ -35,8 +38,11 @@ pub struct Flag {
 }
 
 impl Flag {
-    fn of(setting: &Record) -> Self {
+    /// The flag as the properties of a setting leave it.
+    #[must_use]
+    pub fn of(setting: &Record) -> Self {
         Self {
+            until: setting.time("until"),
             tenant: setting.text("tenant"),
             name: setting.text("name"),
             percent: if has_ended(setting) {
@@ -335,6 +341,7 @@ mod tests {
                 name: "new-schema".into(),
                 percent,
                 number: 0,
+                until: None,
             };
             HashSet::<u32>::from_iter((0..10_000).filter(|key| flag.is_on_for(&key.to_string())))
         };

@@ -17,7 +17,7 @@ use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_identity::{Arguments, Entry};
 
 pub use approval::{Approval, Request, decisions, in_person, take};
-pub use flags::{Flag, FlagSetting, check_flag_name, flag_in_force, flags_of};
+pub use flags::{Flag, FlagSetting, PSI as PSI_FLAG, check_flag_name, flag_in_force, flags_of};
 
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;

@@ -135,7 +135,13 @@ fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
     let holder = holder.ok_or_else(|| refused(format!("there is no {scope} `{name}`")))?;
     let settings = match call.arguments.value(3) {
         Value::Null => Value::Null,
-        _ => settings(call, &name, call.arguments.map(3)?)?,
+        _ => {
+            let budget = budget_record(&name, call.arguments.map(3)?)?;
+            if !call.directory.has_role(&budget.text("approver"))? {
+                return Err(refused("`approver` of a budget must be the name of a role"));
+            }
+            budget.fields()
+        }
     };
     let text = match settings.is_null() {
         true => {
@@ -168,7 +174,10 @@ fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
 }
 
 /// The properties of a budget, with defaults for what is not given.
-fn settings(call: &Call<'_, '_>, name: &str, given: &Map) -> Result<Value, QueryError> {
+///
+/// # Errors
+/// A setting is unknown or out of range.
+pub fn budget_record(name: &str, given: &Map) -> Result<Record, QueryError> {
     if let Some(unknown) = given.keys().find(|key| !SETTINGS.contains(&&***key)) {
         return Err(refused(format!(
             "a budget has no setting `{unknown}`; it has {}",
@@ -194,10 +203,10 @@ fn settings(call: &Call<'_, '_>, name: &str, given: &Map) -> Result<Value, Query
     };
     let approver = match setting("approver") {
         Value::Null => "admin".into(),
-        Value::String(role) if call.directory.has_role(role)? => Arc::clone(role),
+        Value::String(role) => Arc::clone(role),
         _ => return wrong("approver", "the name of a role"),
     };
-    Ok(Value::map([
+    Ok(Record::of([
         ("name", name.into()),
         ("epsilon", stored(limit.epsilon)),
         ("delta", stored(limit.delta)),
@@ -206,4 +215,22 @@ fn settings(call: &Call<'_, '_>, name: &str, given: &Map) -> Result<Value, Query
         ("coolingDays", cooling),
         ("approver", Value::String(approver)),
     ]))
+}
+
+/// The settings that give the properties of a budget, without those that are absent.
+#[must_use]
+pub fn budget_settings(record: &Record) -> Value {
+    let limit = cost_of(record);
+    let setting = |key| match key {
+        "epsilon" => Value::Float(limit.epsilon()),
+        "delta" if limit.delta > 0 => Value::Float(limit.delta()),
+        "delta" => Value::Null,
+        _ => record.value(key),
+    };
+    Value::map(
+        SETTINGS
+            .map(|key| (key, setting(key)))
+            .into_iter()
+            .filter(|(_, value)| !value.is_null()),
+    )
 }

@@ -32,6 +32,8 @@ use retrograph_graph::value::Value;
 use retrograph_identity::{Authenticator, Record};
 use retrograph_privacy::{Accountant, Cost, PrivateRewriter};
 
+pub use budget::{budget_record, budget_settings};
+
 /// The shares of a budget, in per cent, at which an alert is raised.
 const ALERT_LEVELS: [u64; 3] = [50, 80, 100];
 

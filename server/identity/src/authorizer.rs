@@ -52,6 +52,15 @@ impl Decision {
         matches!(self, Self::Allow)
     }
 
+    /// The grant whose lack the message of a denial tells, such as `write on harbor`.
+    #[must_use]
+    pub fn missing_grant(message: &str) -> Option<String> {
+        let (action, rest) = message
+            .strip_prefix("the action `")?
+            .split_once("` on graph `")?;
+        Some(format!("{action} on {}", rest.split_once('`')?.0))
+    }
+
     /// The same as the engine takes it.
     ///
     /// # Errors
@@ -187,6 +196,22 @@ mod tests {
             }
         }
         assert!(!may(&with_role("editor"), Admin, "harbor", "main"));
+    }
+
+    #[test]
+    fn the_message_of_a_denial_tells_the_grant() {
+        let denial = Decision::Deny {
+            action: Action::ReadPast,
+            graph: "harbor".to_owned(),
+        };
+        assert_eq!(
+            Decision::missing_grant(&denial.to_string()).as_deref(),
+            Some("read-past on harbor")
+        );
+        assert_eq!(
+            Decision::missing_grant(&Decision::Expired.to_string()),
+            None
+        );
     }
 
     #[test]

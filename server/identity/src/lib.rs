@@ -45,7 +45,8 @@ pub use author::Author;
 pub use authorizer::{Context, Decision, Resource, decide};
 pub use directory::{
     ApiKeyInfo, Cap, Directory, DirectoryError, Existing, Record, Records, RoleGrant, STALE_USERS,
-    TenantInfo, UserChanges, UserInfo,
+    TenantInfo, UserChanges, UserInfo, check_attribute, check_name, new_policy, privilege_policies,
+    privilege_statement,
 };
 pub use first_start::{
     CREDENTIAL_FILE, FirstStartError, ensure_admin, leave_credential, new_password, read_credential,
@@ -56,6 +57,7 @@ pub use procedures::{Arguments, CHANGE_PASSWORD, Call, Entry, Rows, procedures};
 pub use recovery::{Reset, reset_password};
 pub use role::{Action, Actions, EVERY_GRAPH, Grant, ROLES};
 pub use secret::Secret;
+pub use snapshot::ATTRIBUTE;
 pub use token::{
     Algorithm, IssuerError, IssuerSettings, KeySource, TokenError, read_issuers, web_agent,
 };

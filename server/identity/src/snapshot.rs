@@ -98,7 +98,7 @@ pub(crate) const KEYS: &str =
 pub(crate) const GRAPHS: &str = "MATCH (g:Graph) RETURN g.name, g.tenant, g.group";
 
 /// What the properties of a user begin with that are attributes.
-pub(crate) const ATTRIBUTE: &str = "attribute.";
+pub const ATTRIBUTE: &str = "attribute.";
 /// What is read of attributes, one row for each. Its text has [`ATTRIBUTE`].
 pub(crate) const ATTRIBUTES: &str = "MATCH (u:User) UNWIND keys(u) AS key WITH u, key WHERE key STARTS WITH 'attribute.' \
      RETURN u.name, key, u[key]";

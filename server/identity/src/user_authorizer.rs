@@ -191,6 +191,28 @@ impl UserAuthorizer {
         }
     }
 
+    /// The names of the policies that concern the user on the graph. There are none if that cannot be decided.
+    #[must_use]
+    pub fn policy_names(&self) -> Vec<Arc<str>> {
+        let decided = self.directory.snapshot().ok().and_then(|snapshot| {
+            let group = self.group.or_else(|| snapshot.group_of(&self.graph))?;
+            self.directory
+                .decided(
+                    &snapshot,
+                    &self.asking(
+                        group,
+                        &Context {
+                            now: MachineClock.now(),
+                        },
+                    ),
+                )
+                .ok()
+        });
+        decided
+            .map(|decided| decided.policy_names())
+            .unwrap_or_default()
+    }
+
     /// Whether the user may reach the graph by its name. A graph on standby is for administrators, because its policies are
     /// not those in force.
     #[must_use]

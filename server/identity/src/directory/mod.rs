@@ -31,7 +31,9 @@ use sha2::{Digest, Sha256};
 
 pub use caps::Cap;
 pub use keys::ApiKeyInfo;
+pub use policies::{check_attribute, new_policy};
 pub(crate) use privileges::{Privileges, command};
+pub use privileges::{privilege_policies, privilege_statement};
 pub use records::{Record, Records};
 pub use roles::RoleGrant;
 pub use tenants::TenantInfo;
@@ -195,16 +197,7 @@ impl Directory {
     /// # Errors
     /// If the system graph cannot be read or changed.
     pub fn open(database: Arc<Database>) -> Result<Self> {
-        let system = database.graph(SYSTEM)?;
-        let directory = Self {
-            database,
-            system,
-            latest: ArcSwap::default(),
-            past: ArcSwapOption::default(),
-            compiled: Compiled::default(),
-            reading: Mutex::new(()),
-            changing: Mutex::new(()),
-        };
+        let directory = Self::with(database, Arc::default());
         if !directory.database.sets_up() {
             // Another member of the cluster did.
             directory.read_again()?;
@@ -224,6 +217,18 @@ impl Directory {
         }
         directory.read_again()?;
         Ok(directory)
+    }
+
+    fn with(database: Arc<Database>, snapshot: Arc<Snapshot>) -> Self {
+        Self {
+            system: Arc::clone(database.system_graph()),
+            database,
+            latest: ArcSwap::new(snapshot),
+            past: ArcSwapOption::default(),
+            compiled: Compiled::default(),
+            reading: Mutex::new(()),
+            changing: Mutex::new(()),
+        }
     }
 
     /// The database whose users these are.
@@ -282,23 +287,29 @@ impl Directory {
             is_read_only: true,
             ..RunOptions::default()
         };
-        let rows = |text: &str| self.query(text, Parameters::new(), &options);
-        let (users, roles) = (rows(snapshot::USERS)?, rows(snapshot::ROLES)?);
-        let (keys, graphs) = (rows(snapshot::KEYS)?, rows(snapshot::GRAPHS)?);
-        let mut snapshot = Snapshot::read(version, &users, &roles, &keys, &graphs)?;
-        snapshot.read_tenants(
-            &rows(&snapshot::tenants())?,
-            &rows(snapshot::TENANT_GRANTS)?,
-            &rows(&snapshot::user_limits())?,
-        )?;
         let policies = StoredPolicy::all_at(&self.system, version).map_err(DatabaseError::from)?;
-        snapshot.read_rules(
-            policies,
-            &rows(snapshot::ATTRIBUTES)?,
-            &rows(snapshot::QUOTAS)?,
+        read_snapshot(version, policies, |text| {
+            self.query(text, Parameters::new(), &options)
+        })
+    }
+
+    /// A directory that decides as this one would if a transaction on `system` were committed. It must not be changed.
+    ///
+    /// # Errors
+    /// The system graph cannot be read.
+    pub fn preview(&self, records: &Records<'_>) -> Result<Arc<Self>> {
+        let policies = records.run("MATCH (p:Policy) RETURN properties(p) ORDER BY p.name", [])?;
+        let policies = policies
+            .iter()
+            .map(StoredPolicy::of_record)
+            .collect::<Option<_>>();
+        // No commit has a later version, so the snapshot is never read anew.
+        let snapshot = read_snapshot(
+            Version::MAX,
+            policies.ok_or(Malformed("a policy"))?,
+            |text| Ok(records.rows(text)?),
         )?;
-        snapshot.read_caps(&rows(snapshot::CAPS)?)?;
-        Ok(Arc::new(snapshot))
+        Ok(Arc::new(Self::with(Arc::clone(&self.database), snapshot)))
     }
 
     /// The tenant that owns a graph.
@@ -433,7 +444,33 @@ impl Directory {
     }
 }
 
-pub(crate) fn check_name(name: &str) -> Result<()> {
+fn read_snapshot(
+    version: Version,
+    policies: Vec<StoredPolicy>,
+    rows: impl Fn(&str) -> Result<Vec<Vec<Output>>>,
+) -> Result<Arc<Snapshot>> {
+    let (users, roles) = (rows(snapshot::USERS)?, rows(snapshot::ROLES)?);
+    let (keys, graphs) = (rows(snapshot::KEYS)?, rows(snapshot::GRAPHS)?);
+    let mut snapshot = Snapshot::read(version, &users, &roles, &keys, &graphs)?;
+    snapshot.read_tenants(
+        &rows(&snapshot::tenants())?,
+        &rows(snapshot::TENANT_GRANTS)?,
+        &rows(&snapshot::user_limits())?,
+    )?;
+    snapshot.read_rules(
+        policies,
+        &rows(snapshot::ATTRIBUTES)?,
+        &rows(snapshot::QUOTAS)?,
+    )?;
+    snapshot.read_caps(&rows(snapshot::CAPS)?)?;
+    Ok(Arc::new(snapshot))
+}
+
+/// Refuses a name that a user, a role, a tenant or a policy cannot have.
+///
+/// # Errors
+/// It is such a name.
+pub fn check_name(name: &str) -> Result<()> {
     let is_part =
         |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-' | b'@');
     let is_good = name.len() <= NAME_BYTES_MAX

@@ -84,13 +84,7 @@ impl Directory {
         }
         let changes = PolicyChanges {
             removed: Vec::from_iter(old.cloned()),
-            added: vec![StoredPolicy {
-                group,
-                name: name.into(),
-                text: text.into(),
-                salt: salt(),
-                privilege: None,
-            }],
+            added: vec![new_policy(group, name, text)],
         };
         let verb = if old.is_some() { "change" } else { "create" };
         self.change_policies(
@@ -138,18 +132,7 @@ impl Directory {
         attributes: &BTreeMap<Arc<str>, Value>,
     ) -> Result<()> {
         for (name, value) in attributes {
-            let items = match value {
-                Value::Null => &[],
-                Value::List(items) => &items[..],
-                single => std::slice::from_ref(single),
-            };
-            let kind = |item| Literal::of(item).map(|literal| literal.kind());
-            if items
-                .iter()
-                .any(|item| kind(item).is_none() || kind(item) != kind(&items[0]))
-            {
-                return Err(DirectoryError::BadAttribute(name.to_string()));
-            }
+            check_attribute(name, value)?;
         }
         let _changing = self.changing.lock();
         known_user(&*self.snapshot()?, user)?;
@@ -197,6 +180,38 @@ impl Directory {
             &format!("{}{text}", StoredPolicy::CHANGE),
             parameters.into_iter().chain(own),
         )
+    }
+}
+
+/// Refuses a value that an attribute cannot have.
+///
+/// # Errors
+/// It is such a value.
+pub fn check_attribute(name: &str, value: &Value) -> Result<()> {
+    let items = match value {
+        Value::Null => &[],
+        Value::List(items) => &items[..],
+        single => std::slice::from_ref(single),
+    };
+    let kind = |item| Literal::of(item).map(|literal| literal.kind());
+    if items
+        .iter()
+        .any(|item| kind(item).is_none() || kind(item) != kind(&items[0]))
+    {
+        return Err(DirectoryError::BadAttribute(name.to_owned()));
+    }
+    Ok(())
+}
+
+/// A policy in Cedar that is not stored yet, for the graph of a group or for all.
+#[must_use]
+pub fn new_policy(group: Option<u64>, name: &str, text: &str) -> StoredPolicy {
+    StoredPolicy {
+        group,
+        name: name.into(),
+        text: text.into(),
+        salt: salt(),
+        privilege: None,
     }
 }
 

@@ -190,21 +190,90 @@ fn stored(group: Option<u64>, text: Arc<str>, privilege: StoredPrivilege) -> Sto
 
 /// The statement that makes a privilege, or that revokes it; none for a policy in Cedar.
 pub(crate) fn command(snapshot: &Snapshot, policy: &StoredPolicy, revokes: bool) -> Option<String> {
+    let graph = match policy.group {
+        Some(group) => snapshot.name_of(group)?,
+        None => EVERY_GRAPH,
+    };
+    privilege_statement(policy.privilege.as_ref()?, graph, revokes)
+}
+
+/// The policies that a `GRANT` or `DENY` stands for, for one role and one graph. `operand` is the value in its condition.
+///
+/// # Errors
+/// The statement is no privilege that can be stored.
+pub fn privilege_policies(
+    statement: &ast::ElementPrivilege,
+    operand: Value,
+    role: &str,
+    group: Option<u64>,
+) -> Result<Vec<StoredPolicy>> {
+    let names =
+        |names: &[Identifier]| Vec::from_iter(names.iter().map(|name| name.as_str().to_owned()));
+    let (segment, actions) = (
+        &statement.segment,
+        match statement.action {
+            ast::ElementAction::All => vec![ast::ElementAction::Match, ast::ElementAction::Write],
+            action => vec![action],
+        },
+    );
+    let privileges = Privileges {
+        roles: Vec::new(),
+        graphs: Vec::new(),
+        actions: actions
+            .iter()
+            .map(|action| action.words().to_owned())
+            .collect(),
+        keys: names(&statement.keys),
+        elements: segment.kinds.word().to_owned(),
+        labels: names(&segment.names),
+        condition: segment.condition.as_ref().map(|it| {
+            (
+                it.key.as_str().to_owned(),
+                it.test.parts().0.to_owned(),
+                operand,
+            )
+        }),
+    };
+    let effect = match statement.verb {
+        ast::PrivilegeVerb::Grant => "GRANT",
+        ast::PrivilegeVerb::Deny => "DENY",
+        _ => return Err(wrong("a privilege begins with GRANT or DENY".to_owned()).into()),
+    };
+    privileges.check_count(&[])?;
+    let described = privileges.described(effect)?.into_iter();
+    Ok(described
+        .map(|(text, privilege)| {
+            stored(
+                group,
+                text,
+                StoredPrivilege {
+                    role: role.into(),
+                    ..privilege
+                },
+            )
+        })
+        .collect())
+}
+
+/// The statement that makes a privilege on a graph or on [`EVERY_GRAPH`], or that revokes it.
+#[must_use]
+pub fn privilege_statement(
+    privilege: &StoredPrivilege,
+    graph: &str,
+    revokes: bool,
+) -> Option<String> {
     let StoredPrivilege {
         role,
         effect,
         action,
         key,
         segment,
-    } = policy.privilege.as_ref()?;
+    } = privilege;
     let keys = match PrivilegeAction::named(action)?.has_keys() {
         true => format!(" {{{}}}", name_or_all(key.as_deref())),
         false => String::new(),
     };
-    let graph = match policy.group {
-        Some(group) => name(snapshot.name_of(group)?),
-        None => EVERY_GRAPH.to_owned(),
-    };
+    let graph = name_or_all(Some(graph).filter(|graph| *graph != EVERY_GRAPH));
     let (revoke, direction) = if revokes {
         ("REVOKE ", "FROM")
     } else {
@@ -255,13 +324,7 @@ impl Privileges {
         effect: &str,
         graphs: &[String],
     ) -> Result<Vec<StoredPolicy>> {
-        let lists = [&self.roles, graphs, &self.actions, &self.keys, &self.labels];
-        let count = lists.iter().fold(self.kinds()?.len(), |count, list| {
-            count.saturating_mul(list.len().max(1))
-        });
-        if count > PRIVILEGES_MAX {
-            return Err(wrong(format!("the statement stands for more than {PRIVILEGES_MAX} privileges; write a policy in Cedar")).into());
-        }
+        self.check_count(graphs)?;
         let (described, mut all) = (self.described(effect)?, Vec::new());
         for role in &self.roles {
             own_role(snapshot, role)?;
@@ -280,6 +343,17 @@ impl Privileges {
             }
         }
         Ok(all)
+    }
+
+    fn check_count(&self, graphs: &[String]) -> Result<()> {
+        let lists = [&self.roles, graphs, &self.actions, &self.keys, &self.labels];
+        let count = lists.iter().fold(self.kinds()?.len(), |count, list| {
+            count.saturating_mul(list.len().max(1))
+        });
+        if count > PRIVILEGES_MAX {
+            return Err(wrong(format!("the statement stands for more than {PRIVILEGES_MAX} privileges; write a policy in Cedar")).into());
+        }
+        Ok(())
     }
 
     /// Whether it is about nodes, for each kind of element that it is about.

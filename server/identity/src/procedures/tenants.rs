@@ -181,8 +181,10 @@ fn row(tenant: TenantInfo) -> Vec<Value> {
 
 /// Limits by name, as they are set.
 pub(super) fn limits(limits: &Limits) -> Value {
-    let named = Limits::NAMES.into_iter().zip(limits.values());
-    map(named.filter_map(|(name, value)| Some((name, Value::Int(value?)))))
+    map(limits
+        .named()
+        .into_iter()
+        .map(|(name, value)| (name, Value::Int(value))))
 }
 
 fn map<'k>(entries: impl IntoIterator<Item = (&'k str, Value)>) -> Value {
