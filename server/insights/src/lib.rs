@@ -1,0 +1,65 @@
+//! What the usage record tells: totals, forecasts, causes, revenue, and the effect of hints. These are the procedures `usage.*`.
+//!
+//! Administrators get the figures of all tenants. Auditors get those of their own tenant, and other users get none.
+
+mod asking;
+mod causes;
+mod forecast;
+mod hints;
+mod jobs;
+mod movements;
+mod totals;
+mod trend;
+mod why;
+
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_graph::ids::SystemTime;
+use retrograph_graph::value::Value;
+use retrograph_identity::Entry;
+
+pub use causes::{Causes, Present};
+pub use trend::{Trend, days_until_spent};
+
+/// The procedures `usage.*`.
+#[must_use]
+pub fn entries() -> Vec<Entry> {
+    vec![
+        totals::totals(),
+        totals::records(),
+        totals::gaps(),
+        jobs::entry(),
+        forecast::entry(),
+        why::entry(),
+        movements::entry(),
+        hints::hint(),
+        hints::effect(),
+    ]
+}
+
+fn refused(message: impl Into<String>) -> QueryError {
+    RuntimeError::argument(message).into()
+}
+
+fn failed(error: impl std::error::Error) -> QueryError {
+    refused(retrograph_errors::chain(&error))
+}
+
+fn int(number: u64) -> Value {
+    Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+/// An instant in microseconds since 1970 as a value.
+fn datetime(time: i64) -> Value {
+    Value::DateTime(SystemTime(time).datetime().into())
+}
+
+/// The instant of a zoned datetime, in microseconds since 1970.
+fn instant(value: &Value) -> Option<i64> {
+    match value {
+        Value::DateTime(time) => time
+            .epoch_second
+            .checked_mul(1_000_000)?
+            .checked_add((time.nanosecond / 1_000).into()),
+        _ => None,
+    }
+}
