@@ -307,8 +307,10 @@ fn dashboard_alerts_and_docs_name_metrics_that_exist() {
         .query("CREATE MATERIALIZED VIEW v AS MATCH (n) RETURN count(*)")
         .success();
     let (_, metrics) = ask(&served.metrics, "GET", "/metrics");
+    // A metric such as `retrograph_jobs_running` is declared even while it has no sample.
     let told: BTreeSet<String> = metrics
         .lines()
+        .map(|line| line.strip_prefix("# TYPE ").unwrap_or(line))
         .filter(|line| !line.starts_with('#'))
         .filter_map(|line| line.split(['{', ' ']).next().map(ToOwned::to_owned))
         .collect();

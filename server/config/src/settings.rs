@@ -266,6 +266,16 @@ settings! {
         session_lifetime: Duration = "12h", from "1s" to "720h";
     }
 
+    /// The usage record, from which reports, forecasts and metering are made, and the sampling of receipts.
+    ["usage"] usage: Usage {
+        /// Record what each tenant uses, hour by hour.
+        record: bool = "true";
+        /// How often the counts are written and receipts are sampled. A member that is killed loses the counts since then.
+        interval: Duration = "1m", from "100ms" to "15m";
+        /// The share of new receipts that are verified and replayed in the background, at most 100 of a graph in one interval.
+        sample_ratio: Ratio = "0.01", from "0" to "1";
+    }
+
     /// Traces of single requests, sent to an OpenTelemetry collector by OTLP over gRPC. Never values of
     /// queries, rows or secrets.
     ["traces"] traces: Traces {

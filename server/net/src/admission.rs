@@ -11,13 +11,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use retrograph_admission::{Admission, Requester, Settings, SlowLog, SlowQuery, Ticket};
+use retrograph_bolt::Failure;
 use retrograph_engine::{Listener, Outcome, QueryError, Report, Subject, Tickets};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_identity::Decision;
+use retrograph_usage::{Ending, Meter, Statement};
 use tracing::warn;
 
 use crate::identity::Identity;
-use crate::metrics::Tenants;
+use crate::metrics::{End, Tenants};
 
 /// How many slow queries are kept.
 const SLOW_QUERIES_MAX: usize = 1_000;
@@ -55,18 +58,40 @@ pub(crate) struct AdmissionController {
     pub(crate) slow: SlowLog,
     /// What is counted of each tenant.
     pub(crate) tenants: Tenants,
+    /// The same for the usage record, if one is kept.
+    pub(crate) meter: Option<Arc<Meter>>,
     /// How many queries have failed as there was no memory left for them.
     pub(crate) starved: AtomicU64,
 }
 
 impl AdmissionController {
-    pub(crate) fn new(options: &TurnOptions) -> Arc<Self> {
+    pub(crate) fn new(options: &TurnOptions, is_metered: bool) -> Arc<Self> {
         Arc::new(Self {
             admission: Admission::new(&options.admission),
             slow: SlowLog::new(options.slow_query, SLOW_QUERIES_MAX),
             tenants: Tenants::default(),
+            meter: is_metered.then(Arc::default),
             starved: AtomicU64::new(0),
         })
+    }
+
+    /// Counts a denial for a user who has no right at all on a graph, so that no statement begins.
+    pub(crate) fn count_refusal(&self, identity: &Identity, graph: &str, failure: &Failure) {
+        if let (Some(meter), Some(rule), Ok(requester)) = (
+            &self.meter,
+            Decision::missing_grant(&failure.message),
+            identity.requester(),
+        ) {
+            let statement = Statement {
+                user: &requester.user,
+                graph,
+                ending: Ending::Denied(rule),
+                milliunits: 0,
+                time: None,
+                waited: Duration::ZERO,
+            };
+            meter.count(&requester.tenant, &statement);
+        }
     }
 
     /// Somebody whose statements run on a database.
@@ -146,11 +171,58 @@ impl Client {
             Some(_) => &counts.failed,
         };
         count.fetch_add(1, Ordering::Relaxed);
+        if let Some(meter) = &self.controller.meter {
+            let statement = Statement {
+                user: &requester.user,
+                graph: &self.database,
+                ending: self.ending(report),
+                milliunits: report.charge.map_or(0, |charge| charge.units.0),
+                time: report.charge.map(|charge| charge.time),
+                waited: report
+                    .charge
+                    .map(|charge| charge.waited)
+                    .unwrap_or_default(),
+            };
+            meter.count(&requester.tenant, &statement);
+        }
         if let Outcome::Failed(error) = report.outcome
             && is_starved(error)
         {
             self.controller.starved.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    fn ending(&self, report: &Report<'_>) -> Ending {
+        match (report.code(), report.outcome) {
+            (None, _) => Ending::Done,
+            (Some(ErrorCode::Overloaded), _) => Ending::Rejected,
+            (Some(ErrorCode::Forbidden), Outcome::Failed(error)) => {
+                Ending::Denied(self.denying_rule(error))
+            }
+            (Some(code), _)
+                if code == ErrorCode::Unavailable || End::of(code) == End::ServerError =>
+            {
+                Ending::Error
+            }
+            (Some(_), _) => Ending::Failed,
+        }
+    }
+
+    /// The grant that was missing, or else the policies that restrict the user.
+    fn denying_rule(&self, error: &QueryError) -> String {
+        if let QueryError::Refused(refusal) = error {
+            return Decision::missing_grant(&refusal.to_string())
+                .unwrap_or_else(|| "administration".to_owned());
+        }
+        let policies = self
+            .identity
+            .authorizer(&self.database)
+            .map(|user| user.policy_names());
+        format!(
+            "policy {} on {}",
+            policies.unwrap_or_default().join(", "),
+            self.database
+        )
     }
 
     /// Records a statement that took long, if it had begun.

@@ -99,6 +99,8 @@ mod topic {
     pub const COMPARE: &str = "compare";
     /// A user is to have a new password, as the owner of a member's data directory wants it.
     pub const RESET_PASSWORD: &str = "reset-password";
+    /// Counts are to be put into the usage record.
+    pub const USAGE: &str = "usage";
     /// What became of a write whose answer was lost.
     pub const OUTCOME: &str = "outcome";
 }

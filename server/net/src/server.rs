@@ -33,6 +33,7 @@ use crate::socket::{Socket, keep_alive};
 use crate::tcp::Tcp;
 use crate::tls::{Certificate, TlsError, TlsFiles};
 use crate::traces::{self, Traces};
+use crate::usage::{UsageOptions, UsageTasks};
 use crate::workers::{STACK_BYTES, Workers};
 use crate::{bolt, grpc, http};
 
@@ -86,6 +87,8 @@ pub struct Options {
     pub psi: PlannerSettings,
     /// Whom traces are told; none are kept if absent.
     pub traces: Option<traces::Options>,
+    /// How usage is recorded and receipts are sampled.
+    pub usage: UsageOptions,
     /// The cluster that it is a member of.
     pub cluster: Option<Arc<Cluster>>,
 }
@@ -108,6 +111,7 @@ impl Options {
             turns: TurnOptions::default(),
             psi: PlannerSettings::default(),
             traces: None,
+            usage: UsageOptions::default(),
             cluster: None,
         }
     }
@@ -248,6 +252,7 @@ pub struct Server {
     runtime: Runtime,
     shared: Arc<Shared>,
     certificate: Option<Arc<Certificate>>,
+    usage: UsageOptions,
     connections: Arc<Connections>,
     bolt: Option<(Listener, Arc<bolt::Service>)>,
     http: Vec<(Listener, Arc<http::Service>)>,
@@ -341,7 +346,7 @@ impl Server {
             }
         };
         let copilot = Copilot::attach(&database);
-        let turns = AdmissionController::new(&options.turns);
+        let turns = AdmissionController::new(&options.turns, options.usage.is_recorded);
         retrograph_gds::attach(&database);
         retrograph_release::attach(
             &database,
@@ -355,7 +360,12 @@ impl Server {
             database,
             access: options.access,
             workers: Workers::new(options.workers_max),
-            metrics: Metrics::new(Budgets::new(BasicComposition), copilot, views),
+            metrics: Metrics::new(
+                Budgets::new(BasicComposition),
+                copilot,
+                views,
+                options.usage.sample_ratio,
+            ),
             turns,
             partners: Partners::new(options.psi.clone(), certificate.is_some()),
             traces,
@@ -370,7 +380,14 @@ impl Server {
         }
         if let Access::Users(authenticator) = &shared.access {
             let engine = shared.database.engine();
-            for entry in retrograph_approvals::entries() {
+            for entry in [
+                retrograph_approvals::entries(),
+                retrograph_access::entries(),
+                retrograph_insights::entries(),
+            ]
+            .into_iter()
+            .flatten()
+            {
                 engine.register_procedure(entry.procedure(authenticator));
             }
             shared.metrics.budgets.register(engine, authenticator);
@@ -434,6 +451,7 @@ impl Server {
             runtime,
             shared,
             certificate,
+            usage: options.usage,
             connections,
             bolt,
             http,
@@ -488,12 +506,16 @@ impl Server {
             runtime,
             shared,
             certificate,
+            usage,
             connections,
             bolt,
             http,
             grpc,
             stop,
         } = self;
+        let usage = UsageTasks::start(&shared, usage, certificate.clone()).inspect_err(
+            |error| error!(%error, "usage is not recorded, as there is no thread for it"),
+        );
         let stopped = || stop.subscribe();
         let told = grpc.as_ref().map(|(_, service)| Arc::clone(service));
         // Connections that use the API are limited by `connections` too, so some always remain for probes.
@@ -560,6 +582,9 @@ impl Server {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         });
+        if let Ok(usage) = usage {
+            usage.stop(&shared);
+        }
         // The connection to the collector lives on the runtime.
         shared.traces.stop();
         runtime.shutdown_timeout(STOP_TIME);

@@ -394,7 +394,11 @@ impl Targets {
             let _ = database.catch_up(database.system_graph());
         }
         let (given, graph_name) = (graph_name, database.graph_name(graph_name));
-        identity.may_open(&graph_name)?;
+        identity.may_open(&graph_name).inspect_err(|failure| {
+            self.shared
+                .turns
+                .count_refusal(identity, &graph_name, failure)
+        })?;
         // A client that came by an alias goes on, even if the alias has been switched since.
         if *graph_name == *given {
             identity.may_name(&graph_name)?;

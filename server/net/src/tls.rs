@@ -200,6 +200,23 @@ impl Certificate {
 }
 
 impl Certificate {
+    /// When the first certificate of its chain ends.
+    pub(crate) fn ends(&self) -> Option<retrograph_graph::ids::SystemTime> {
+        let key = Arc::clone(&self.loaded.lock().key);
+        let ends = key.cert.iter().filter_map(|der| {
+            Some(
+                X509Certificate::from_der(der)
+                    .ok()?
+                    .1
+                    .validity()
+                    .not_after
+                    .timestamp(),
+            )
+        });
+        ends.min()
+            .map(|seconds| retrograph_graph::ids::SystemTime(seconds.saturating_mul(1_000_000)))
+    }
+
     /// Whether the key is one that systemd handed over when the service started, and does not exchange.
     pub(crate) fn is_handed_over(&self) -> bool {
         self.files.key.starts_with("/run/credentials")

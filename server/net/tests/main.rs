@@ -11,6 +11,7 @@ mod admission;
 mod bolt;
 mod client_certificates;
 mod fixture;
+mod governance;
 mod grpc;
 mod http;
 mod log;

@@ -11,6 +11,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_identity::reset_password;
 use retrograph_members::{MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
+use retrograph_usage::{UsageError, UsageRecord};
 use tracing::{info, warn};
 
 use super::guards::listed;
@@ -132,6 +133,7 @@ impl Receive for Cluster {
                 topic::DRAIN,
                 topic::MOVE_GRAPH,
                 topic::RESET_PASSWORD,
+                topic::USAGE,
             ];
             let topic = topics.into_iter().find(|known| *known == topic);
             let topic = topic.ok_or("this member does not know what it was asked")?;
@@ -219,6 +221,12 @@ impl Cluster {
             }
             topic::MOVE_GRAPH => return self.order_move(question).map(|()| String::new()),
             topic::RESET_PASSWORD => return self.reset_password(question),
+            topic::USAGE => {
+                return self
+                    .store_usage(question)
+                    .map(|()| String::new())
+                    .map_err(|error| chain(&error));
+            }
             topic::TRANSFER => {
                 let to = member(question)?;
                 let transferred = self.database.try_transfer_leadership(to);
@@ -228,6 +236,12 @@ impl Cluster {
             topic => return Err(format!("this member knows nothing of `{topic}`")),
         };
         done.map(|()| String::new()).map_err(|error| chain(&error))
+    }
+
+    fn store_usage(&self, batch: &str) -> Result<(), UsageError> {
+        let record = UsageRecord(&self.database);
+        self.wait_to_lead(&record.graph()?);
+        record.store(&serde_json::from_str(batch)?)
     }
 
     /// Sets a password. Whoever can ask has the keys of a member, and so all data.

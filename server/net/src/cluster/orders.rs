@@ -86,6 +86,12 @@ impl Cluster {
         self.ask_leader(topic::DRAIN, question).map(drop)
     }
 
+    /// Has a batch of the usage record stored. Without a leader it fails at once, because it is tried again.
+    pub(crate) fn record_usage(&self, batch: String) -> Result<(), String> {
+        self.leading_member().ok_or("no member leads")?;
+        self.ask_leader(topic::USAGE, batch).map(drop)
+    }
+
     /// Has a member lead all graphs.
     pub(crate) fn transfer(&self, to: MemberId) -> Result<(), String> {
         self.peer(to)?;

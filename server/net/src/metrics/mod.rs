@@ -5,6 +5,7 @@
 //! names of graphs and tenants.
 
 mod backups;
+mod causes;
 mod cold;
 mod exposition;
 mod members;
@@ -22,7 +23,10 @@ use exposition::{Exposition, Kind};
 pub use requests::{End, Register, Requests};
 use retrograph_budgets::Budgets;
 use retrograph_copilot::Copilot;
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_insights::Causes;
 use retrograph_server::{Database, GraphStatistics};
+use retrograph_usage::Sampler;
 use retrograph_views::Views;
 pub use tenants::{Tenant, Tenants};
 
@@ -38,6 +42,9 @@ pub struct Metrics {
     pub failed_logins: AtomicU64,
     /// The privacy budgets, which count their alerts.
     pub budgets: Arc<Budgets>,
+    /// The sampler of receipts, which counts what it finds.
+    pub sampler: Sampler,
+    causes: Causes,
     copilot: Arc<Copilot>,
     views: Views,
     started: SystemTime,
@@ -54,8 +61,15 @@ pub struct Open {
 
 impl Metrics {
     /// Nothing counted yet.
-    pub fn new(budgets: Arc<Budgets>, copilot: Arc<Copilot>, views: Views) -> Self {
+    pub fn new(
+        budgets: Arc<Budgets>,
+        copilot: Arc<Copilot>,
+        views: Views,
+        sample_ratio: f64,
+    ) -> Self {
         Self {
+            sampler: Sampler::new(sample_ratio, MachineClock.now()),
+            causes: Causes::default(),
             budgets,
             copilot,
             views,
@@ -105,6 +119,7 @@ database.residency_refusals() as f64,
         questions::write(&mut out, &self.copilot.statistics());
         views::write(&mut out, &self.views);
         write_storage(&mut out, database);
+        causes::write(&mut out, database, &self.causes, &self.sampler);
         if let Some(statistics) = database
             .repositories()
             .and_then(|repositories| repositories.statistics())
