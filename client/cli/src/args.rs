@@ -8,6 +8,7 @@ mod console;
 mod copilot;
 mod custody;
 mod escrow;
+mod governance;
 mod import;
 mod job;
 mod key;
@@ -32,6 +33,10 @@ pub use self::custody::{
     StepArguments,
 };
 pub use self::escrow::{DepositArguments, EscrowAction, OpenArguments};
+pub use self::governance::{
+    AccessAction, CauseArguments, DeliveryArguments, ForecastArguments, Metering, PeriodArguments,
+    ProposeArguments, ReplayedArguments, ReportArguments, UsageAction, UsageArguments,
+};
 pub use self::tier::{RetentionAction, TierAction};
 pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments};
 pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
@@ -205,6 +210,19 @@ pub enum Command {
         #[command(subcommand)]
         action: ClusterAction,
     },
+    /// Keep roles, grants, policies, limits, budgets and flags in files, and mend drift
+    Access {
+        #[command(subcommand)]
+        action: AccessAction,
+    },
+    /// Print what tenants have used, for people or for billing
+    Usage(Box<UsageArguments>),
+    /// Write or send a tenant's week on one page
+    Report(Box<ReportArguments>),
+    /// List what will break, when and why
+    Forecast(ForecastArguments),
+    /// List what changed around a moment
+    Why(CauseArguments),
     /// List, approve and refuse requests that need a second person
     Approval {
         #[command(subcommand)]

@@ -7,7 +7,7 @@ use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use crate::args::Arguments;
 
 /// The subcommands by group, the everyday ones first.
-const GROUPS: [(&str, &[&str]); 9] = [
+const GROUPS: [(&str, &[&str]); 10] = [
     (
         "Everyday commands",
         &[
@@ -30,6 +30,10 @@ const GROUPS: [(&str, &[&str]); 9] = [
     (
         "Holds and personal data",
         &["hold", "erase", "erasure", "keyring", "escrow"],
+    ),
+    (
+        "Governance",
+        &["access", "usage", "report", "forecast", "why"],
     ),
     ("Safe change", &["release", "check", "drill", "upgrade"]),
     ("Backups", &["backup", "restore"]),

@@ -118,6 +118,13 @@ pub fn run() -> ExitCode {
             };
             commands::cluster::run(&data, &place, action)
         }
+        Command::Access { action } => commands::governance::access::run(&reachable, &action),
+        Command::Usage(arguments) => commands::governance::usage::run(&reachable, &arguments),
+        Command::Report(arguments) => commands::governance::report::run(&reachable, &arguments),
+        Command::Forecast(arguments) => {
+            commands::governance::outlook::forecast(&reachable, &arguments)
+        }
+        Command::Why(arguments) => commands::governance::outlook::why(&reachable, &arguments),
         Command::Release { action } => commands::change::release::run(&reachable, &action),
         Command::Upgrade {
             action: UpgradeAction::Plan(arguments),

@@ -11,6 +11,7 @@ pub mod copilot;
 pub mod custody;
 pub mod disclose;
 pub mod export;
+pub mod governance;
 pub mod graph;
 pub mod import;
 pub mod info;

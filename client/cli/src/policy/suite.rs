@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use retrograph_access::apply_for_graph;
 use retrograph_engine::{Output, Parameters, QueryError};
 use retrograph_errors::ErrorCode;
 use retrograph_server::{DatabaseError, StoredPolicy};
@@ -19,10 +20,13 @@ use crate::terminal;
 struct File {
     graph: String,
     region: Option<String>,
-    /// Relative to the file.
+    /// An access file with the roles, policies and users. Paths are relative to the file.
+    access: Option<PathBuf>,
+    #[serde(default)]
     policies: Vec<PathBuf>,
     #[serde(default)]
     data: String,
+    #[serde(default)]
     users: BTreeMap<String, User>,
     #[serde(default)]
     cases: Vec<Case>,
@@ -86,6 +90,17 @@ impl Suite {
             sandbox.database().run_in_region(region)?;
         }
         sandbox.script(&file.data, &format!("the data of {shown}"), &|_| false)?;
+        if let Some(access) = &file.access {
+            let access = path.parent().unwrap_or(path).join(access);
+            let applied = apply_for_graph(sandbox.directory(), &read_text(&access)?, &file.graph);
+            applied.map_err(|error| {
+                wrong(&format!(
+                    "{}, {}",
+                    access.display(),
+                    Failure::query(&error, "", "access").reason()
+                ))
+            })?;
+        }
         sandbox.set_up_access(path, &file.policies, &file.users)?;
         Ok(Self {
             sandbox,

@@ -13,7 +13,7 @@ use crate::remote::login::Server;
 const SYSTEM: &str = "system";
 
 /// Tells where a server is.
-type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
+pub(super) type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
 
 pub(super) fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
     match locate(arguments) {
