@@ -30,7 +30,7 @@ EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
 CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot gds formats psi duckdb gauntlet docs docs-commands
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package feeds releases alerts spark differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package feeds releases alerts governance spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -193,6 +193,12 @@ releases: test-programs #> Release changes on a cluster under load, read flags w
 .PHONY: alerts
 alerts: test-programs #> Have Prometheus and Alertmanager turn a job, a policy change and a crash into notifications
 	PYTHONPATH=scripts scripts/python.sh --or-skip alerts -m alerts $(TARGET)/debug/retrograph
+
+.PHONY: governance
+governance: test-programs #> Mend drift by pull requests on Gitea, send reports to Mailpit, and count usage on a cluster
+	@scripts/governance/install_tools.sh $(TARGET)/governance-tools
+	PYTHONPATH=scripts REQUIREMENTS=scripts/governance/requirements.txt scripts/python.sh --or-skip governance \
+		-m governance $(TARGET)/debug/retrograph --plant $(TARGET)/debug/examples/plant --tools $(TARGET)/governance-tools
 
 .PHONY: formats
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
