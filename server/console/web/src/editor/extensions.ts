@@ -17,7 +17,6 @@ import { theme } from './theme';
 
 export interface EditorHooks {
   vocabulary: Vocabulary;
-  onText: (text: string) => void;
   onRun: () => void;
 }
 
@@ -42,7 +41,7 @@ const languageData = EditorState.languageData.of(() => [
  * When typing replaces coloured text, Chromium tries to keep the colour in a style attribute, which
  * violates the CSP. The editor therefore makes such a change itself.
  */
-const typingOverSelection = EditorView.domEventHandlers({
+export const typingOverSelection = EditorView.domEventHandlers({
   beforeinput({ inputType, data, cancelable }, view) {
     if (inputType !== 'insertText' || !data || !cancelable) return false;
     // The editor learns of a new selection by this event, which the browser may not have sent yet.
@@ -97,12 +96,5 @@ export function extensions(hooks: () => EditorHooks): Extension {
     EditorView.lineWrapping,
     // The explicit tab stop tells checkers of accessibility that the keyboard can scroll the text.
     EditorView.contentAttributes.of({ 'aria-label': 'Query', tabindex: '0' }),
-    EditorView.updateListener.of(({ docChanged, transactions, state }) => {
-      const isOwn = transactions.some((transaction) => !transaction.isUserEvent(REPLACEMENT));
-      if (docChanged && isOwn) hooks().onText(state.doc.toString());
-    }),
   ];
 }
-
-/** Marks a change that comes from the page, which need not be told of it. */
-export const REPLACEMENT = 'replacement';

@@ -1,13 +1,13 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { toApiError } from '../api/query';
 import { Badge } from '../ui/Badge';
 import { Button } from '../ui/Button';
 import { formatCount } from '../ui/format';
-import { Icon } from '../ui/Icon';
+import { Icon, type IconName } from '../ui/Icon';
 import { Notice } from '../ui/Notice';
 import { Spinner } from '../ui/Spinner';
-import { isForbidden, type Panel, type PanelData, type Row, Source } from './panel';
+import { type Column, isForbidden, type Panel, type PanelData, type Row, Source } from './panel';
 import './PanelCard.css';
 
 const ROWS_PER_PAGE = 10;
@@ -35,24 +35,64 @@ export function PanelCard({ panel, graphs, loadedAt }: PanelCardProps): JSX.Elem
   const isLoading = outcome?.of !== loadedAt;
   const { data, error } = outcome ?? {};
   return (
-    <section class="card overview-panel" aria-label={panel.title} aria-busy={isLoading}>
-      <header>
-        <Icon name={panel.icon} />
-        <h2>{panel.title}</h2>
-        {data && data.rows.length > 0 && <Badge>{formatCount(data.rows.length)}</Badge>}
-        {isLoading && <Spinner label={`Loading ${panel.title.toLowerCase()}`} />}
-      </header>
+    <PanelFrame
+      title={panel.title}
+      icon={panel.icon}
+      count={data?.rows.length}
+      isLoading={isLoading}
+      notes={data?.notes}
+    >
       {isForbidden(error) && <p class="overview-message muted">{panel.forbidden}</p>}
       {error !== undefined && !isForbidden(error) && (
         <div class="overview-message">
           <Notice kind="error">{toApiError(error).message}</Notice>
         </div>
       )}
+      {data?.lead && <p class="overview-message">{data.lead}</p>}
       {data?.rows.length === 0 && <p class="overview-message muted">{data.empty ?? panel.empty}</p>}
-      {data && data.rows.length > 0 && <PanelTable panel={panel} rows={data.rows} />}
-      {data?.notes && data.notes.length > 0 && (
+      {data && data.rows.length > 0 && (
+        <PanelTable
+          title={panel.title}
+          columns={panel.columns}
+          rowsAtFirst={panel.rowsAtFirst}
+          rows={data.rows}
+        />
+      )}
+    </PanelFrame>
+  );
+}
+
+interface PanelFrameProps {
+  title: string;
+  icon: IconName;
+  count?: number;
+  isLoading?: boolean;
+  /** Sentences at the foot. */
+  notes?: string[];
+  children: ComponentChildren;
+}
+
+/** The card of a panel, also for content that its page has loaded. */
+export function PanelFrame({
+  title,
+  icon,
+  count = 0,
+  isLoading = false,
+  notes = [],
+  children,
+}: PanelFrameProps): JSX.Element {
+  return (
+    <section class="card overview-panel" aria-label={title} aria-busy={isLoading}>
+      <header>
+        <Icon name={icon} />
+        <h2>{title}</h2>
+        {count > 0 && <Badge>{formatCount(count)}</Badge>}
+        {isLoading && <Spinner label={`Loading ${title.toLowerCase()}`} />}
+      </header>
+      {children}
+      {notes.length > 0 && (
         <footer class="muted">
-          {data.notes.map((note) => (
+          {notes.map((note) => (
             <p key={note}>{note}</p>
           ))}
         </footer>
@@ -61,14 +101,26 @@ export function PanelCard({ panel, graphs, loadedAt }: PanelCardProps): JSX.Elem
   );
 }
 
-function PanelTable({ panel, rows }: { panel: Panel; rows: Row[] }): JSX.Element {
+interface PanelTableProps {
+  title: string;
+  columns: Column[];
+  rows: Row[];
+  rowsAtFirst?: number;
+}
+
+export function PanelTable({
+  title,
+  columns: offered,
+  rows,
+  rowsAtFirst = ROWS_PER_PAGE,
+}: PanelTableProps): JSX.Element {
   const [isExpanded, setExpanded] = useState(false);
-  const shown = isExpanded ? rows : rows.slice(0, ROWS_PER_PAGE);
-  const columns = panel.columns.filter((column) => shown.some((row) => column.cell(row)));
+  const shown = isExpanded ? rows : rows.slice(0, rowsAtFirst);
+  const columns = offered.filter((column) => shown.some((row) => column.cell(row)));
   return (
     <>
       <div class="overview-scroller">
-        <table class="overview-table" aria-label={panel.title}>
+        <table class="overview-table" aria-label={title}>
           <thead>
             <tr>
               {columns.map(({ title, kind }) => (
@@ -91,7 +143,7 @@ function PanelTable({ panel, rows }: { panel: Panel; rows: Row[] }): JSX.Element
           </tbody>
         </table>
       </div>
-      {rows.length > ROWS_PER_PAGE && (
+      {rows.length > rowsAtFirst && (
         <div class="overview-more">
           <Button
             variant="quiet"
@@ -99,9 +151,7 @@ function PanelTable({ panel, rows }: { panel: Panel; rows: Row[] }): JSX.Element
             aria-expanded={isExpanded}
             onClick={() => setExpanded(!isExpanded)}
           >
-            {isExpanded
-              ? `Show the first ${ROWS_PER_PAGE}`
-              : `Show all ${formatCount(rows.length)}`}
+            {isExpanded ? `Show the first ${rowsAtFirst}` : `Show all ${formatCount(rows.length)}`}
           </Button>
         </div>
       )}

@@ -5,7 +5,7 @@ import { quoteString } from '../api/cypher';
 import { ApiError, records, runQuery } from '../api/query';
 import { listGraphs } from '../api/schema';
 import { currentSession } from '../api/session';
-import type { Value } from '../api/values';
+import { isTagged, type Value } from '../api/values';
 import { countOf } from '../ui/format';
 import type { IconName } from '../ui/Icon';
 
@@ -20,6 +20,8 @@ export interface Column {
 
 export interface PanelData {
   rows: Row[];
+  /** What the rows amount to. It stands above them. */
+  lead?: string;
   /** Sentences under the table. They say what was left out, among other things. */
   notes?: string[];
   /** Replaces the panel's own `empty`, if the lack of rows has another reason. */
@@ -32,6 +34,8 @@ export interface Panel {
   icon: IconName;
   /** A column is left out if none of its cells has content. */
   columns: Column[];
+  /** How many rows are shown until the user asks for all. */
+  rowsAtFirst?: number;
   /** What the panel says if it has no rows. */
   empty: string;
   /** What the panel says if the server refuses for lack of a right. */
@@ -47,6 +51,16 @@ export function isForbidden(error: unknown): boolean {
   return error instanceof ApiError && error.code.endsWith('.Forbidden');
 }
 
+/** The entries of a map as a row. Any other value gives an empty one. */
+export function rowOf(value: Value | undefined): Row {
+  return isTagged(value) && value.kind === 'map' ? Object.fromEntries(value.entries) : {};
+}
+
+/** The maps of a list as rows. */
+export function rowsOf(value: Value | undefined): Row[] {
+  return Array.isArray(value) ? value.map(rowOf) : [];
+}
+
 /** Reads from the server for one load of a panel. */
 export class Source {
   constructor(
@@ -55,17 +69,24 @@ export class Source {
   ) {}
 
   /** Without `graph`, the question is about the server. A user who may not read `system` asks it on another graph. */
-  async ask(statement: string, graph?: string): Promise<Row[]> {
+  async ask(statement: string, graph?: string, parameters?: Record<string, Value>): Promise<Row[]> {
     if (graph === undefined) {
-      return this.ask(statement, 'system').catch((error: unknown) => {
+      return this.ask(statement, 'system', parameters).catch((error: unknown) => {
         const other = this.graphs.find((name) => name !== 'system');
         if (!isForbidden(error) || other === undefined) throw error;
-        return this.ask(statement, other);
+        return this.ask(statement, other, parameters);
       });
     }
     const { signal } = this;
     return records(
-      await runQuery({ graph, statement, readOnly: true, secondsMax: QUERY_SECONDS_MAX, signal }),
+      await runQuery({
+        graph,
+        statement,
+        parameters,
+        readOnly: true,
+        secondsMax: QUERY_SECONDS_MAX,
+        signal,
+      }),
     );
   }
 
