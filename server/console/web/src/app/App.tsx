@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
+import { keepDraft } from '../access/draft';
 import { toApiError } from '../api/errors';
 import { currentSession, logIn, logOut, onSessionExpired, type Session } from '../api/session';
 import { LoadError } from '../ui/LoadError';
@@ -46,6 +47,7 @@ export function App({ loginCode }: { loginCode: string | undefined }): JSX.Eleme
   async function leave(): Promise<void> {
     await logOut();
     writeDraft(undefined);
+    keepDraft(undefined);
     history.replaceState(null, '', location.pathname + location.search);
     setAccess({});
   }

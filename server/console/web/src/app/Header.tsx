@@ -20,6 +20,8 @@ const PAGES: [Page, string][] = [
   ['explore', 'Explore'],
   ['views', 'Views'],
   ['overview', 'Overview'],
+  ['access', 'Access'],
+  ['usage', 'Usage'],
 ];
 
 export function Header({

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { AccessPage } from '../access/AccessPage';
 import { listGraphs } from '../api/schema';
 import type { Session } from '../api/session';
 import { Layout } from '../graph/layout';
@@ -8,6 +9,7 @@ import { EmptyState } from '../ui/EmptyState';
 import { LoadError } from '../ui/LoadError';
 import { Notice } from '../ui/Notice';
 import { useLoad } from '../ui/useLoad';
+import { UsagePage } from '../usage/UsagePage';
 import { ViewsPage } from '../views/ViewsPage';
 import { openGraph, readAddress } from './address';
 import { writeDraft } from './draft';
@@ -84,7 +86,7 @@ export function Workspace({ session, onLogOut }: WorkspaceProps): JSX.Element {
           onWrite={() => setWriteCount(writeCount + 1)}
         />
       )}
-      {graph === undefined && graphs.value && page !== 'overview' && (
+      {graph === undefined && graphs.value && (page === 'explore' || page === 'views') && (
         <main class="workspace-page">
           <EmptyState icon="database" title="There is no graph that you can read">
             An administrator can create one, or give you a role.
@@ -101,6 +103,22 @@ export function Workspace({ session, onLogOut }: WorkspaceProps): JSX.Element {
           <Overview graphs={graphs.value} />
         </main>
       )}
+      {page === 'access' && (
+        <main class="workspace-page">
+          {session.loginRequired ? <AccessPage user={session.user} /> : <NoLogins />}
+        </main>
+      )}
+      {page === 'usage' && (
+        <main class="workspace-page">{session.loginRequired ? <UsagePage /> : <NoLogins />}</main>
+      )}
     </>
+  );
+}
+
+function NoLogins(): JSX.Element {
+  return (
+    <EmptyState icon="shield" title="This server has no logins">
+      Rules of access and the usage of tenants need a server that runs without --no-auth.
+    </EmptyState>
   );
 }

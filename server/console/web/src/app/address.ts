@@ -4,7 +4,7 @@ import { EXPANSION_SIZE, type Step } from '../graph/scene';
 import { parseInstant, toOptionalIso } from '../time/instant';
 import type { Times } from '../time/Timeline';
 
-const PAGES = ['explore', 'views', 'overview'] as const;
+const PAGES = ['explore', 'views', 'overview', 'access', 'usage'] as const;
 
 export type Page = (typeof PAGES)[number];
 

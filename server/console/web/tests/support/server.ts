@@ -28,6 +28,8 @@ export interface BoltOptions {
   graph?: string;
   /** The default is the administrator. */
   as?: Credentials;
+  /** Whether the server keeps a receipt of the statement. */
+  receipt?: boolean;
 }
 
 /** The organisation that the restricted user cannot see. */
@@ -92,14 +94,14 @@ export class TestServer {
   async run<Row = Record<string, unknown>>(
     statement: string,
     parameters: Record<string, unknown> = {},
-    { graph = 'harbor', as }: BoltOptions = {},
+    { graph = 'harbor', as, receipt }: BoltOptions = {},
   ): Promise<Row[]> {
     const driver = as ? this.connect(as) : this.driver;
     const session = driver.session({ database: graph });
     try {
-      return (await session.run(statement, parameters)).records.map(
-        (record) => record.toObject() as Row,
-      );
+      return (
+        await session.run(statement, parameters, receipt ? { metadata: { receipt } } : {})
+      ).records.map((record) => record.toObject() as Row);
     } finally {
       await session.close();
       if (as) await driver.close();
