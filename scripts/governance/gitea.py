@@ -81,6 +81,10 @@ class Gitea(Service):
         assert done.returncode == 0, done
         return str(done.stdout)
 
+    def await_background_work(self) -> None:
+        """Gitea closes the requests of a deleted branch a little later, also one of a new branch with the same name."""
+        self.administer("manager", "flush-queues")
+
     def add_user(self, name: str, scopes: str) -> str:
         """Returns a token of the user."""
         options = [f"--email={name}@example.org", f"--password={PASSWORD}", "--must-change-password=false"]

@@ -56,7 +56,10 @@ def figures(dice: random.Random, units_per_second: float, rules: list[str]) -> R
 
 
 def plant(program: Program, planter: pathlib.Path) -> History:
-    """Writes the history into the data directory. initech leaves before the last whole week, and hooli comes in it."""
+    """Writes the history into a new data directory. initech leaves before the last whole week, and hooli comes in it."""
+    # The first start makes the data directory. Its own run would lie within the planted one.
+    with program.serving("--usage-record=false"):
+        pass
     now = datetime.datetime.now(datetime.UTC).replace(minute=0, second=0, microsecond=0)
     monday = now.replace(hour=0) - datetime.timedelta(days=now.weekday()) - WEEK
     start, dice, runs, tenants = now - WEEKS * WEEK, random.Random(1), [], []

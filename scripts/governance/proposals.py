@@ -11,7 +11,7 @@ from releases import sites
 from releases.report import Report, assert_equal
 from releases.sites import Site
 
-from . import drifts
+from . import drifts, history
 from .gitea import EMAIL, ROBOT, Gitea, Repository, new_key
 from .tools import CONDA_FORGE, Tools
 
@@ -26,6 +26,7 @@ class Environment:
 
     site: Site
     repository: Repository
+    may_have_branch: bool = False
 
     @property
     def command(self) -> str:
@@ -33,6 +34,9 @@ class Environment:
 
     def propose(self, options: str = "") -> str:
         [row] = self.site.program.rows(f"{self.command} {options}")
+        if row["result"] == "closed" or (row["result"] == "no drift" and self.may_have_branch):
+            self.repository.gitea.await_background_work()
+        self.may_have_branch = row["result"] not in ("closed", "no drift")
         return str(row["result"])
 
     def limit(self, name: str, value: int) -> None:
@@ -61,10 +65,16 @@ class Environment:
         assert self.has_parity(file), "the live state differs from the file that was applied"
         return file
 
+    def settle(self) -> None:
+        """Undoes the drift that a check has left, so that it does not count against the next one."""
+        self.site.program.run(f"access apply {self.copy()} --yes")
+        self.propose()
+
 
 def check(program: Program, report: Report, tools: Tools) -> None:
     if not ((path := tools.find(CONDA_FORGE, "gitea")) and tools.can_sign_commits()):
         return
+    history.plant(program, tools.plant)
     with tempfile.TemporaryDirectory() as folder, sites.server(program) as site:
         gitea = Gitea(path, pathlib.Path(folder))
         with gitea:
@@ -75,16 +85,17 @@ def check(program: Program, report: Report, tools: Tools) -> None:
             environment = Environment(site, Repository(gitea, "access", {FILE: with_comments(program.run("access export"))}))
             seconds: list[float] = []
             for name in drifts.DRIFTS:
+                failed = report.failed
                 report.run(a_pull_request_mends, environment, name, seconds)
-                # A drift that was not mended must not count against the next one.
-                environment.site.program.attempt(f"access apply {environment.copy()} --yes")
+                if report.failed > failed:
+                    environment.settle()
             if seconds:
                 times = f"{statistics.median(seconds):.1f} s in the median and {max(seconds):.1f} s at most"
                 print(f"  {len(seconds)} of {len(drifts.DRIFTS)} drifts are mended; from drift to pull request: {times}")
             for each in CHECKS:
-                report.run(each, environment)
-                environment.site.program.attempt(f"access apply {environment.copy()} --yes")
-                environment.site.program.attempt(environment.command)
+                if report.matching in each.__name__:
+                    report.run(each, environment)
+                    environment.settle()
 
 
 def with_comments(text: str) -> str:
@@ -108,8 +119,8 @@ def a_pull_request_mends(environment: Environment, name: str, seconds: list[floa
     assert "` admin ` changed the live state" in request["body"], request["body"]
     assert not [secret for secret in drifts.SECRETS if secret in request["title"] + request["body"]], request["body"]
     if name == "a new denial":
-        # Half of the people are older than 40. The query of passports gave the analyst no row before either.
-        assert f"| user ` ana ` | 1 | 0 | {drifts.PEOPLE // 2} |" in request["body"], request["body"]
+        # Half of the people are older than 40. The analyst's query of passports had no row before either.
+        assert f"| user ` ana ` | 2 | 0 | {drifts.PEOPLE // 2} |" in request["body"], request["body"]
 
     repository.merge(request)
     file = environment.apply()
@@ -225,6 +236,22 @@ def a_stale_plan_is_not_applied(environment: Environment) -> None:
     assert_equal(program.run("access export"), before)
 
 
+def the_fix_of_a_forecast_is_proposed(environment: Environment) -> None:
+    tight = history.UNITS_PER_SECOND * 3 // 4
+    limit = "CALL tenant.list() YIELD name, limits WHERE name = 'acme' RETURN limits.unitsPerSecond"
+    environment.site.run("system", f"CALL tenant.setLimits('acme', {{unitsPerSecond: {tight}}})")
+    assert_equal(environment.propose(), "opened")
+    environment.repository.merge(environment.request())
+    assert_equal(environment.propose("--forecast"), "opened")
+    assert "Forecast for" in environment.request()["body"], environment.request()["body"]
+    environment.repository.merge(environment.request())
+    assert_equal(environment.site.value("system", limit), tight)
+    environment.apply()
+    assert environment.site.value("system", limit) > tight
+    # The rejections under the old limit are no reason to raise the new one.
+    assert_equal(environment.propose("--forecast"), "no drift")
+
+
 CHECKS = [
     there_is_one_request_for_all_drifts,
     a_drift_that_is_undone_closes_its_request,
@@ -236,4 +263,5 @@ CHECKS = [
     a_forge_that_is_down_is_tried_again,
     a_wrong_token_is_refused_and_not_shown,
     a_stale_plan_is_not_applied,
+    the_fix_of_a_forecast_is_proposed,
 ]

@@ -133,13 +133,14 @@ def the_record_survives_backup_and_restore(load: Load) -> None:
 
     program, before = load.site.program, records(load.site.program)
     assert before
-    for name, place in ("folder", str(program.folder / "backup")), ("repository", program.url("backups")):
-        program.run(f"backup create {place}")
-        restored = program.on(f"from-{name}")
-        restored.run(f"restore {place}")
-        (restored.folder / restored.data / "admin.credential").write_text(load.cluster.credential.read_text())
-        with sites.server(restored) as site:
-            assert_equal((records(restored), site.graphs()), (before, load.site.graphs()))
+    repository, restored = program.url("backups"), program.on("restored")
+    program.run("backup create copy")
+    program.run(f"backup create {repository}")
+    restored.run(f"restore {repository} --key {program.data}/backup.key")
+    for other in program.on("copy"), restored:
+        (other.folder / other.data / "admin.credential").write_text(load.cluster.credential.read_text())
+        with sites.server(other) as site:
+            assert_equal((records(other), site.graphs()), (before, load.site.graphs()))
 
 
 CHECKS = [

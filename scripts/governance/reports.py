@@ -19,7 +19,7 @@ from .pages import Page, printed
 from .receiver import Answer, Request, receiving
 from .tools import CONDA_FORGE, Tools
 
-HOSTILE_JOBS = ["<script>alert(1)<", "\"><img src=x onerror=alert(1)>", "<!channel> &amp; {{7*7}}", "x\r\nBcc: eve@example.org"]
+HOSTILE_JOBS = ["<script>alert(1)</script>", "\"><img src=x onerror=alert(1)>", "<!channel> &amp; {{7*7}}", "x\r\nBcc: eve@example.org"]
 OK: Answer = 200, "text/plain", b"ok"
 
 
@@ -38,9 +38,6 @@ class Office:
 
 
 def check(program: Program, report: Report, tools: Tools) -> None:
-    # The first start makes the data directory. Its own run would lie within the planted one.
-    with program.serving("--usage-record=false"):
-        pass
     history = plant(program, tools.plant)
     (program.folder / "prices.toml").write_text(metering.PRICES)
     with sites.server(program) as site:
@@ -78,10 +75,11 @@ def begin(site: Server) -> None:
         f"CALL tenant.setLimits('acme', {{unitsPerSecond: {UNITS_PER_SECOND}, timeMs: 2000}})",
         "CALL flag.set('main', 'upgrade-hints', true, 'trial')",
     )
-    # Each import stops at its second row. It is at rest a minute later, when the last check needs it.
-    for number, job in enumerate(HOSTILE_JOBS):
-        (site.program.folder / f"{number}.csv").write_text(f"id:ID,x:int\n{number},1\nlast,x\n")
-        site.program.attempt(f"import csv --graph harbor --nodes Row={number}.csv --batch 1 --rejects r{number} --job", job)
+    # Each export stops after its first step. It is at rest a minute later, when the last check needs it.
+    with site.connect() as driver:
+        for job in HOSTILE_JOBS:
+            step = "CALL graph.recordStep($job, 'export', 1, 0, 'jsonl', 1, $sha256, false)"
+            driver.execute_query(step, sha256="0" * 64, job=job, database_="harbor")
 
 
 def a_report_is_one_page(site: Site, history: History, tools: Tools, chromium: pathlib.Path) -> None:
@@ -157,6 +155,13 @@ def no_tenant_sees_the_figures_of_another(site: Site, history: History) -> None:
         assert done.returncode != 0 and not done.stdout, done
 
 
+def a_stopped_import_is_among_the_jobs(site: Site, history: History) -> None:
+    (site.program.folder / "rows.csv").write_text("id:ID,x:int\n1,1\n2,x\n")
+    assert site.program.attempt("import csv --graph vault --nodes Row=rows.csv --batch 1 --job nightly").returncode != 0
+    jobs = site.rows("system", "CALL usage.jobs('2000-01-01', '2999-01-01', 'globex') YIELD kind, job")
+    assert_equal(jobs, [{"kind": "import", "job": "nightly"}])
+
+
 def a_mail_arrives_once(office: Office) -> None:
     for _ in range(2):
         office.site.program.run(office.report("acme --archive once --mail once@example.org"))
@@ -201,12 +206,13 @@ def the_digest_has_the_net_retention(office: Office) -> None:
 
 
 def hostile_names_stay_text(office: Office) -> str:
-    program, listing = office.site.program, "CALL usage.jobs('2000-01-01', '2999-01-01', 'acme')"
+    program, source = office.site.program, "CALL usage.jobs('2000-01-01', '2999-01-01', 'acme') YIELD job, state, started"
+    listing = f"{source} RETURN job, state, toString(date(started)) AS day"
     wait_for("the jobs to be at rest", lambda: all(row["state"] == "at rest" for row in office.site.rows("system", listing)))
     jobs = office.site.rows("system", listing)
-    assert len(jobs) >= len(HOSTILE_JOBS) - 1, jobs
+    assert_equal(sorted(job["job"] for job in jobs), sorted(HOSTILE_JOBS))
     with receiving(lambda _: OK) as (url, requests):
-        program.run(f"report acme --week {jobs[0]['started'][:10]} {office.mailpit.options} --mail odd@example.org --slack {url}")
+        program.run(f"report acme --week {jobs[0]['day']} {office.mailpit.options} --mail odd@example.org --slack {url}")
     [message] = office.mailpit.messages("odd@example.org")
     text = Page(message["HTML"]).text
     assert_equal([job for job in jobs if job["job"].splitlines()[0] not in text], [])
@@ -221,6 +227,7 @@ CHECKS = [
     archived_receipts_verify,
     the_webhook_is_signed_and_keeps_its_id,
     slack_gets_the_summary,
+    a_stopped_import_is_among_the_jobs,
     no_tenant_sees_the_figures_of_another,
 ]
 MAIL_CHECKS = [
