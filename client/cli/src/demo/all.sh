@@ -296,7 +296,7 @@ erasure() {
 serving() {
   chapter 'How do applications connect?' \
     "A server speaks Bolt for Neo4j's drivers, gRPC, and the HTTP Query API. From here on, commands go through it."
-  set -- serve --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --http-console
+  set -- serve --listen 127.0.0.1:0 --http-listen 127.0.0.1:0 --http-console --usage-interval 1s
   typed retrograph "$@"
   : >server.log
   "$program" "$@" >server.log 2>&1 &
@@ -437,6 +437,57 @@ releases() {
   run verify promoted.cose --log-key live/signing.pub
 }
 
+access_as_code() {
+  chapter 'Whom would this change of access hurt?' \
+    'Roles and policies are kept in a file. A plan replays recorded requests under it, and counts the rows that are lost.'
+  quietly query system 'CREATE ROLE analyst; GRANT ROLE analyst TO ana'
+  into roles.toml access export --only roles
+  run access apply roles.toml --yes
+  write roles.toml <<'END'
+manages = ["roles"]
+[roles.ombudsperson]
+[roles.analyst]
+privileges = ["DENY READ {amount} ON GRAPH harbor RELATIONSHIPS PAID TO analyst"]
+END
+  run access plan roles.toml
+  has PAID
+  run access apply roles.toml
+  say 'A change by hand is drift, and the plan names its author:'
+  run query system 'CREATE ROLE intern'
+  refused roles.intern access plan roles.toml --check
+  say 'Applying the file undoes it. The command `access propose` would open a pull request that keeps it.'
+  run access apply roles.toml --yes
+  quietly query system 'DROP ROLE analyst'
+}
+
+metering() {
+  chapter 'What has each tenant used?' \
+    'The server keeps a record by the hour, which can be exported for billing.'
+  run usage
+  has customs
+}
+
+forecasting() {
+  chapter 'What will break next?' \
+    'A forecast gives a date and a reason. Trends need 14 days of history, so here it finds only a key that ends.'
+  quietly query system "CALL apiKey.create('ana', 'nightly job', 10) YIELD id RETURN id"
+  run forecast
+  has 'the key ends'
+}
+
+causes() {
+  chapter 'What changed just before the alert?' \
+    'The command lists the changes of access and schemas, the jobs and the unusual load around a moment.'
+  run why --within 3s
+}
+
+reporting() {
+  chapter "How was a tenant's week?" \
+    'A report is one page. It can be sent by mail or webhook, and archived with the receipts of its queries.'
+  run report main --week "$(date -u +%G-W%V)" --to "$reports/report.html"
+  printf '\nThe report is in %s\n' "$reports/report.html"
+}
+
 cases() {
   chapter 'Can CI test my data and policies?' \
     'A case has data with times, expected rows, and proofs that hold for any data.'
@@ -513,6 +564,11 @@ tenants
 flags
 auditing
 releases
+access_as_code
+metering
+forecasting
+causes
+reporting
 cases
 upgrading
 drill
