@@ -24,6 +24,9 @@ const SPIKE: u32 = 10;
 const NOISY: &str = "drill-noisy";
 const NOISY_CLIENTS: usize = 48;
 
+/// The query of that tenant. Its answer cannot be cached.
+const HEAVY: &str = "UNWIND range(1, 500000) AS x WITH x * rand() AS y RETURN sum(y)";
+
 /// Runs a drill. `tell` is told what is happening.
 ///
 /// # Errors
@@ -264,10 +267,12 @@ impl Run<'_> {
             let counts = Arc::clone(&counts);
             tasks.spawn(async move {
                 loop {
-                    let query = client
-                        .graph(PROBE_GRAPH)
-                        .query("UNWIND range(1, 500000) AS x RETURN sum(x * rand())");
-                    let is_rejected = query.read_only().run().await.is_err();
+                    let query = client.graph(PROBE_GRAPH).query(HEAVY);
+                    let is_rejected = match query.read_only().run().await {
+                        // A query that is wrong makes no load, so the fault would not happen.
+                        Err(error) if !load::may_pass(&error) => return error,
+                        ended => ended.is_err(),
+                    };
                     counts[usize::from(is_rejected)].fetch_add(1, Ordering::Relaxed);
                     if is_rejected {
                         tokio::time::sleep(Duration::from_millis(200)).await;
@@ -276,6 +281,12 @@ impl Run<'_> {
             });
         }
         self.cluster.pause_for(self.options.hold).await?;
+        if let Some(Ok(error)) = tasks.try_join_next() {
+            return Err(DrillError::Statement {
+                text: HEAVY.to_owned(),
+                source: Box::new(error),
+            });
+        }
         let [answered, rejected] = counts.each_ref().map(|count| count.load(Ordering::Relaxed));
         Ok(format!(
             "Another tenant sent heavy queries from {NOISY_CLIENTS} clients. Of these, {answered} were answered and {rejected} rejected."
