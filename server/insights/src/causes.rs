@@ -11,8 +11,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_server::{Database, JobProgress};
 use retrograph_usage::owners;
 
-/// For how long after a commit an import counts as running, in microseconds.
-const IMPORT_TIME: i64 = 60_000_000;
+use crate::jobs::IMPORT_TIME;
 
 /// The causes at one moment.
 #[derive(Clone, Debug, Default)]

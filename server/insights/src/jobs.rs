@@ -1,5 +1,6 @@
 //! The jobs of the graphs of tenants.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_engine::types::Type;
@@ -8,11 +9,37 @@ use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 use retrograph_identity::Entry;
+use retrograph_ingest::Consumed;
 use retrograph_server::{Database, DatabaseError, JobProgress};
 use retrograph_usage::owners;
 
 use crate::asking::{self, giving, of_period};
 use crate::{datetime, failed};
+
+/// For how long after a commit an import counts as running, in microseconds.
+pub(crate) const IMPORT_TIME: i64 = 60_000_000;
+
+/// An import as its commits describe it. The times are those of its first and last commit.
+struct Import {
+    started: i64,
+    last: i64,
+    consumed: Consumed,
+}
+
+impl Import {
+    const fn state(&self, now: i64) -> &'static str {
+        match self.consumed {
+            Consumed {
+                is_removal: true, ..
+            } => "removed",
+            Consumed {
+                is_complete: true, ..
+            } => "complete",
+            _ if now - self.last < IMPORT_TIME => "running",
+            _ => "at rest",
+        }
+    }
+}
 
 /// A graph that is in service.
 pub(crate) struct Owned {
@@ -54,6 +81,31 @@ impl Owned {
             .transpose()?
             .unwrap_or_default())
     }
+
+    /// The imports by name. Their steps are commits, and are not among [`Self::jobs`].
+    fn imports(&self) -> Result<BTreeMap<Arc<str>, Import>, QueryError> {
+        let mut imports = BTreeMap::<_, Import>::new();
+        let Some(graph) = &self.graph else {
+            return Ok(imports);
+        };
+        for (version, step) in graph.job_steps()? {
+            if let (Some(consumed), Some(header)) =
+                (Consumed::of(&step), graph.commit_header(version)?)
+            {
+                let last = header.time.0;
+                let started = imports.get(&step.id).map_or(last, |known| known.started);
+                imports.insert(
+                    step.id,
+                    Import {
+                        started,
+                        last,
+                        consumed,
+                    },
+                );
+            }
+        }
+        Ok(imports)
+    }
 }
 
 pub(crate) fn entry() -> Entry {
@@ -89,6 +141,16 @@ pub(crate) fn entry() -> Entry {
                     job.state(now).into(),
                     datetime(job.started.0),
                 ]));
+            }
+            for (name, import) in owned.imports()? {
+                if import.started < period.end && import.last >= period.start {
+                    rows.push(row([
+                        "import".into(),
+                        Value::String(name),
+                        import.state(now.0).into(),
+                        datetime(import.started),
+                    ]));
+                }
             }
         }
         Ok(rows)

@@ -276,7 +276,7 @@ impl Search<'_, '_, '_> {
             let usual = hours
                 .range(..first)
                 .map(|(_, total)| total.figures.units())
-                .sum::<f64>()
+                .fold(0.0, |sum, units| sum + units)
                 / 24.0;
             for (hour, total) in hours.range(first..) {
                 let (units, rejected, denied) = (
