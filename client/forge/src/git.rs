@@ -160,6 +160,8 @@ impl Checkout {
                 return Ok((old.clone(), false));
             }
         }
+        // An earlier attempt may have made the commit and failed to push it.
+        self.git("reset", &["--soft", "@{upstream}"])?;
         self.git(
             "commit",
             &["--quiet", "--gpg-sign", "--no-verify", "--message", message],

@@ -51,9 +51,15 @@ impl ForgeError {
             Self::Unreachable(_) => true,
             Self::Status { status, .. } => matches!(status, 409 | 429 | 500..),
             Self::Git { output, .. } => {
-                ["unable to access", "hung up", "early EOF", "stale info"]
-                    .iter()
-                    .any(|sign| output.contains(sign))
+                [
+                    "unable to access",
+                    "hung up",
+                    "early EOF",
+                    "stale info",
+                    "cannot lock ref",
+                ]
+                .iter()
+                .any(|sign| output.contains(sign))
                     && !output.contains("error: 40")
             }
             _ => false,
