@@ -161,7 +161,7 @@ impl Week<'_> {
                 &budget,
                 number(&total["errors"]),
                 Some(number(&total["queries"]) * (1.0 - self.objective)),
-                1,
+                0,
             ),
             row("Megabytes stored", number(&total["bytes"]) / 1e6, None, 1),
         ];

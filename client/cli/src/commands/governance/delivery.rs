@@ -248,12 +248,11 @@ impl<'a> Sender<'a> {
                 receipts.join(", ")
             ));
             write_file(&folder.join("report.html"), page.to_html()?.as_bytes())?;
-            let pending = folder.join("page.pending");
-            write_file(
-                &pending,
-                &serde_json::to_vec(&page).map_err(|error| Failure::new(chain(&error)))?,
-            )?;
             if self.is_over {
+                let pending = folder.join("page.pending");
+                let json =
+                    serde_json::to_vec(&page).map_err(|error| Failure::new(chain(&error)))?;
+                write_file(&pending, &json)?;
                 rename(&pending, &folder.join("page.json"))?;
             }
         }
