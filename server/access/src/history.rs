@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::value::Value;
 use retrograph_identity::period::DAY;
 use retrograph_server::{Database, Records};
 
@@ -145,18 +146,29 @@ impl Iterator for History<'_> {
     }
 }
 
+/// The steps that changed a rule, each with its change.
+fn changing<'s>(steps: &'s [Step], rule: &Rule) -> Vec<(&'s Step, &'s Change)> {
+    let change = |step: &'s Step| {
+        let place = step
+            .changes
+            .binary_search_by(|change| change.rule.cmp(rule));
+        Some((step, &step.changes[place.ok()?]))
+    };
+    steps.iter().filter_map(change).collect()
+}
+
+/// When a rule last had a value, or else when it is first known to have changed. The steps are the latest first.
+pub(crate) fn left_at(steps: &[Step], rule: &Rule, value: Option<&Value>) -> Option<SystemTime> {
+    let own = changing(steps, rule);
+    let leaving = own
+        .iter()
+        .find(|(_, change)| change.before.as_ref() == value);
+    leaving.or(own.last()).map(|(step, _)| step.time)
+}
+
 /// The last step that changed a rule, and how often a change of it was reverted. The steps are the latest first.
 pub(crate) fn of_rule<'s>(steps: &'s [Step], rule: &Rule) -> (Option<&'s Step>, u64) {
-    let change = |step: &'s Step| {
-        Some((
-            step,
-            &step.changes[step
-                .changes
-                .binary_search_by(|change| change.rule.cmp(rule))
-                .ok()?],
-        ))
-    };
-    let own = Vec::from_iter(steps.iter().filter_map(change));
+    let own = changing(steps, rule);
     let is_revert = |pair: &&[(&Step, &Change)]| {
         pair[0].1.after == pair[1].1.before && pair[0].0.time.0 - pair[1].0.time.0 <= REVERT_TIME
     };

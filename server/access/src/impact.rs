@@ -46,7 +46,7 @@ struct Effect {
 pub(crate) struct Impact {
     /// By what they are grouped, the graph, and the name of the group.
     effects: BTreeMap<(&'static str, Arc<str>, String), Effect>,
-    /// The statements of the period by the usage record.
+    /// The statements of the period by the usage record, without those on `system`.
     queries: u64,
     receipts: u64,
     /// The requests whose rows were compared or cannot differ, and those that write, which were only authorised.
@@ -163,7 +163,10 @@ impl Replay<'_, '_> {
             hour_of(self.since)..i64::MAX,
             None,
             |row| {
-                impact.queries += row.figures.queries;
+                impact.queries += row
+                    .figures
+                    .queries
+                    .saturating_sub(row.figures.administrative);
                 Ok(())
             },
         )?;

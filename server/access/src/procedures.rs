@@ -12,7 +12,7 @@ use retrograph_identity::period::DAY;
 use retrograph_identity::{Call, Entry, Record, Rows};
 
 use crate::file::{File, message, section};
-use crate::history::of_rule;
+use crate::history::{left_at, of_rule};
 use crate::impact::{Impact, Replay};
 use crate::plan::{self, Past};
 use crate::rule::{Change, Form, Rule, Rules, SECTIONS, USER, changes};
@@ -242,7 +242,14 @@ fn row(
         value => value.clone().unwrap_or_default(),
     };
     let (last, reverts) = of_rule(&past.steps, rule);
+    let in_file = if before.as_ref() == live.get(rule) {
+        after
+    } else {
+        before
+    };
+    let since = left_at(&past.steps, rule, in_file.as_ref());
     Value::map([
+        ("since", since.map_or(Value::Null, datetime)),
         ("rule", Value::string(rule.to_string())),
         (
             "path",

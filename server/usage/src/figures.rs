@@ -52,6 +52,8 @@ pub struct Figures {
     pub milliunits: u64,
     /// All statements, however they ended.
     pub queries: u64,
+    /// Those on the graph `system`.
+    pub administrative: u64,
     /// Those that ended as [`Ending::Failed`].
     pub failed: u64,
     /// Those that ended as [`Ending::Error`].
@@ -91,6 +93,7 @@ fn micros(time: Duration) -> u64 {
 impl Figures {
     pub(crate) fn count(&mut self, statement: &Statement<'_>) {
         self.queries += 1;
+        self.administrative += u64::from(statement.graph == "system");
         self.milliunits = self.milliunits.saturating_add(statement.milliunits);
         self.waited_micros = self.waited_micros.saturating_add(micros(statement.waited));
         if let Some(time) = statement.time.map(micros) {
@@ -132,6 +135,7 @@ impl Figures {
         let counts = [
             (&mut self.milliunits, other.milliunits),
             (&mut self.queries, other.queries),
+            (&mut self.administrative, other.administrative),
             (&mut self.failed, other.failed),
             (&mut self.errors, other.errors),
             (&mut self.rejected, other.rejected),

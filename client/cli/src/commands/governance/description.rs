@@ -31,9 +31,14 @@ pub(super) fn coverage(coverage: &Json) -> String {
             count(graphs as u64, "graph")
         ),
     };
+    let advice = match receipts.saturating_mul(100) < queries || replayed + authorised == 0 {
+        true => " `retrograph receipts keep GRAPH --for 5%` keeps receipts for later plans.",
+        false => "",
+    };
     format!(
-        "The impact is based on {share:.1} % of the period's traffic. Of {queries} recorded statements, {receipts} have a receipt; {replayed} of those were \
-         replayed, and {authorised} that write were only authorised. Requests that were refused have no receipt.{elsewhere}"
+        "The impact is based on {share:.1} % of the period's traffic (statements: {queries}, with a receipt: {receipts}, replayed: {replayed}, \
+         writes that were only authorised: {authorised}). Requests that were refused have no receipt, and the effect of limits, budgets and \
+         flags is not estimated.{elsewhere}{advice}"
     )
 }
 
@@ -131,6 +136,7 @@ fn impact_row(effect: &Json) -> [String; 8] {
             "query `{}`",
             hex::encode(&Sha256::digest(text(&effect["name"]))[..4])
         ),
+        Some("label") => format!("queries that name {}", name(&effect["name"])),
         _ => format!("{} {}", text(&effect["by"]), name(&effect["name"])),
     };
     let [requests, gained, lost, allowed, refused] =

@@ -161,7 +161,7 @@ impl Proposal<'_> {
         let plan = plan(system, Some(&old), &new, &self.arguments.replay)?;
         let changes = items(&plan["changes"]);
         let age = |change: &Json| {
-            parse_instant(&text(&change["time"]))
+            parse_instant(&text(&change["since"]))
                 .map_or(i64::MAX, |time| MachineClock.now().0 - time.0)
         };
         if !self.arguments.batch.is_zero()
