@@ -6,6 +6,7 @@
 mod grpc;
 pub mod point;
 mod receipts;
+mod usage;
 
 use std::fmt;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -19,7 +20,7 @@ use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
-use retrograph_net::{Access, Options, Server, bolt};
+use retrograph_net::{Access, Options, Server, UsageOptions, bolt};
 use retrograph_server::{Database, OpenOptions};
 
 use point::{Answered, Load};
@@ -46,6 +47,9 @@ pub struct Settings {
     /// Measures only what receipts cost.
     #[arg(long)]
     pub receipts: bool,
+    /// Measures what the usage record costs, and nothing else.
+    #[arg(long, conflicts_with = "receipts")]
+    pub usage: bool,
 }
 
 /// What was measured.
@@ -90,6 +94,34 @@ fn micros(nanoseconds: u64) -> f64 {
 /// # Errors
 /// If the database or the server cannot be started, or a query fails.
 pub fn run(settings: &Settings) -> anyhow::Result<Report> {
+    let mut report = Report { lines: Vec::new() };
+    if settings.usage {
+        return usage::measure(settings, &mut report).map(|()| report);
+    }
+    with_server(settings, UsageOptions::default(), |served| {
+        let (database, graph, load) = (&served.database, &served.graph, served.load);
+        if !settings.receipts {
+            measure(settings, database, graph, load, &mut report)?;
+            grpc::measure(settings, served.over_grpc, load, &mut report)?;
+        }
+        receipts::measure(settings, database, graph, load, &mut report)
+    })?;
+    Ok(report)
+}
+
+/// A running server with the graph of people.
+struct Served {
+    database: Arc<Database>,
+    graph: Arc<Graph>,
+    load: Load,
+    over_grpc: SocketAddr,
+}
+
+fn with_server<T>(
+    settings: &Settings,
+    usage: UsageOptions,
+    work: impl FnOnce(&Served) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let directory = tempfile::tempdir()?;
     let database = Database::open(&directory.path().join("data"), OpenOptions::creating())?;
     let graph = database.create_graph("people")?;
@@ -101,6 +133,7 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     let options = Options {
         bolt: Some(bolt::Options::new(listen)),
         grpc: Some(retrograph_net::grpc::Options::new(listen)),
+        usage,
         ..Options::new(access)
     };
     let server = Server::listen(Arc::clone(&database), options)?;
@@ -116,19 +149,17 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
         connections: settings.connections,
         people: settings.people,
     };
-    let mut report = Report { lines: Vec::new() };
-    let served = match settings.receipts {
-        true => Ok(()),
-        false => measure(settings, &database, &graph, load, &mut report)
-            .and_then(|()| grpc::measure(settings, over_grpc, load, &mut report)),
-    };
-    let measured =
-        served.and_then(|()| receipts::measure(settings, &database, &graph, load, &mut report));
+    let measured = work(&Served {
+        database,
+        graph,
+        load,
+        over_grpc,
+    });
     stop.stop();
     serving
         .join()
         .map_err(|_| anyhow::anyhow!("the server panicked"))?;
-    measured.map(|()| report)
+    measured
 }
 
 fn fill(database: &Database, graph: &Arc<Graph>, people: i64) -> anyhow::Result<()> {
