@@ -79,7 +79,9 @@ impl PriceFile {
         let quantities = [
             used.queries.min(1) as f64,
             used.units() / 1e6,
-            used.queries as f64 / 1e6,
+            used.queries
+                .saturating_sub(used.rejected + used.denied() + used.errors) as f64
+                / 1e6,
             used.stored_bytes() as f64 / 1e9,
             used.psi_runs as f64,
         ];

@@ -46,12 +46,10 @@ impl Forecast<'_, '_, '_> {
                 .map(|it| (&*it.name, it.quota_of.as_ref().unwrap_or(&it.name))),
         );
         let (mut hours, mut rejected) = (HashMap::<_, f64>::new(), HashMap::<_, u64>::new());
-        // A tenant's own auditor must not learn the use of those who share its quota.
+        // The forecast of one tenant goes into its report, so it must not show the use of those who share its quota.
         record.each_tenant_hour(
             self.window_start()..i64::MAX,
-            self.tenant
-                .as_deref()
-                .filter(|_| self.call.context.caller.is_confined),
+            self.tenant.as_deref(),
             |row| {
                 if let Some(quota) = quota_of.get(&*row.tenant) {
                     *hours.entry((*quota, row.hour, row.member)).or_default() +=

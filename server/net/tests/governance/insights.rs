@@ -185,3 +185,24 @@ fn hints_are_shown_behind_their_flag_and_compared_with_the_holdout() {
         format!("{}, 1, {}, 0, true", shown.len(), 12 - shown.len())
     );
 }
+
+#[test]
+fn the_forecast_of_one_tenant_leaves_out_those_who_share_its_quota() {
+    let (fixture, mut root) = server();
+    root.does(&[
+        "CALL tenant.create('acme')",
+        "CALL tenant.create('guest')",
+        "CALL tenant.setLimits('acme', {unitsPerSecond: 100})",
+        "CALL tenant.shareQuota('guest', 'acme')",
+    ]);
+    let rejected = Figures {
+        rejected: 7,
+        ..units(1)
+    };
+    plant(&fixture, "guest", this(HOUR), rejected, Host::default());
+    let quotas = |arguments: &str| {
+        format!("CALL usage.forecast({arguments}) YIELD kind WHERE kind = 'quota' RETURN count(*)")
+    };
+    assert_eq!(root.sees(&quotas("")), "1");
+    assert_eq!(root.sees(&quotas("14, 'acme'")), "0");
+}

@@ -121,8 +121,18 @@ fn change_row(change: &Json, warnings: &[Json]) -> [String; 4] {
             text(&change["time"])
         ),
     };
+    // The constant of a privilege may be data, such as the name of a person.
+    let rule = match items(&change["path"]) {
+        [_, role, kind, privilege] if *kind == "privileges" => format!(
+            "roles.{}.privileges: {}",
+            text(role),
+            retrograph_cypher::redact(&text(privilege))
+        )
+        .into(),
+        _ => change["rule"].clone(),
+    };
     [
-        name(&change["rule"]),
+        name(&rule),
         what,
         why,
         count(change["reverts"].as_u64().unwrap_or(0), "time"),
