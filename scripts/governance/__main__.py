@@ -15,7 +15,7 @@ from alerts import workplace
 from custody.program import ENVIRONMENT
 from releases.report import Report
 
-from . import deployment, forges, proposals, record, reports
+from . import deployment, forges, proposals, record, reports, rights
 from .tools import Tools
 
 PARTS = {
@@ -23,6 +23,7 @@ PARTS = {
     "forges": forges.check,
     "reports": reports.check,
     "record": record.check,
+    "rights": rights.check,
     "deployment": deployment.check,
 }
 

@@ -87,13 +87,15 @@ impl Forecast<'_, '_, '_> {
 
     /// A role is unused if its user has had it all the time, and has run nothing on the graphs that it grants.
     pub(super) fn unused_roles(&self, days: i64) -> Result<Vec<Warning>, QueryError> {
-        let (database, since) = (self.call.directory.database(), self.now - days * DAY);
-        let then = database.system_graph().reached_at(SystemTime(since))?;
-        let Some(then) = then.filter(|_| {
-            UsageRecord(database)
-                .runs(i64::MIN..since)
-                .is_ok_and(|earlier| !earlier.is_empty())
-        }) else {
+        let database = self.call.directory.database();
+        // A day without a record says nothing about use, so the period reaches back further by each such day.
+        let runs = UsageRecord(database).runs(i64::MIN..self.now)?;
+        let recorded = BTreeSet::from_iter(runs.iter().map(|run| run.hour.div_euclid(DAY)));
+        let Some(first) = recorded.iter().nth_back(days as usize) else {
+            return Ok(Vec::new());
+        };
+        let since = first * DAY + self.now.rem_euclid(DAY);
+        let Some(then) = database.system_graph().reached_at(SystemTime(since))? else {
             return Ok(Vec::new());
         };
         let records = self.call.directory.records()?;
