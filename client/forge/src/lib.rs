@@ -49,6 +49,11 @@ impl ForgeError {
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Unreachable(_) => true,
+            // This is Gitea's answer if another run edits the description at the same time.
+            Self::Status {
+                status: 400,
+                message,
+            } => message.contains("already changed"),
             Self::Status { status, .. } => matches!(status, 409 | 429 | 500..),
             Self::Git { output, .. } => {
                 [
