@@ -119,7 +119,7 @@ impl Week<'_> {
             ),
         });
         lines.push(format!(
-            "There were {} runs of private set intersection, {} appeals and {} overrides. Private queries spent ε = {}.",
+            "Runs of private set intersection: {}. Appeals: {}. Overrides: {}. Private queries spent ε = {}.",
             count(&total["psiRuns"]), count(&total["appeals"]), count(&total["overrides"]), of("epsilon")
         ));
         if let Some(seconds) = self.seconds_saved {
