@@ -177,6 +177,11 @@ impl Replay<'_, '_> {
                 .map(|user| (user.id, user.name)),
         );
         for [name, shown] in self.database.names_in_service().map_err(failed)? {
+            // The rows that other users gain or lose would tell the caller about data that a policy hides.
+            let caller = self.context.caller.authorizer.as_ref();
+            if caller.is_some_and(|caller| caller.is_restricted_on(&name)) {
+                continue;
+            }
             let graph = match self.database.graph(&name) {
                 Err(DatabaseError::Elsewhere { .. }) => {
                     impact.elsewhere.push(Value::String(shown));

@@ -138,3 +138,23 @@ fn a_plan_names_labels_queries_and_refused_writes_and_says_what_it_has_seen() {
     );
     assert!(!planned(&mut root, file, "[it IN impact | it.name]").contains("10"));
 }
+
+#[test]
+fn a_plan_does_not_count_rows_for_a_caller_who_is_under_a_policy() {
+    let (fixture, mut root) = server();
+    root.does(&[DATA, "GRANT ROLE reader TO ana"]);
+    User::of(&fixture, "ana")
+        .with("receipt", true)
+        .does(&[QUERIES[0]]);
+    let file = "[users.root]\nroles = ['admin']\n[users.ana]\nroles = []";
+    assert_eq!(planned(&mut root, file, "impact[0].lost"), "12");
+    root.does(&[
+        "CREATE ROLE blind",
+        "DENY TRAVERSE ON GRAPH g NODES Person TO blind",
+        "GRANT ROLE blind TO root",
+    ]);
+    assert_eq!(
+        planned(&mut root, file, "size(impact), coverage.replayed"),
+        "0, 0"
+    );
+}

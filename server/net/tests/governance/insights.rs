@@ -99,7 +99,7 @@ fn denials_that_rise_after_a_change_are_found_with_their_cause() {
     assert_eq!(root.sees(forecast), "");
     plant(&fixture, "acme", this(HOUR), denied(50), Host::default());
     assert_eq!(root.sees(forecast), "denials");
-    let causes = root.sees("CALL usage.why(datetime()) YIELD kind, user, details WHERE user = 'root' RETURN kind, details");
+    let causes = root.sees("CALL usage.why(datetime()) YIELD kind, user, details WHERE user = 'root' AND kind <> 'job' RETURN kind, details");
     assert!(
         causes.contains("schema, `by_x` was created; access, create role `strict`: roles.strict"),
         "{causes}"

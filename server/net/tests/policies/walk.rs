@@ -115,7 +115,8 @@ fn no_procedure_tells_of_hidden_data() {
             panic!("{procedure}")
         };
         // An administrator reads the texts of policies, so as to be able to repair them.
-        let is_for_administrators = mode != "WRITE" && !name.starts_with("policy.");
+        let is_for_administrators =
+            mode != "WRITE" && !name.starts_with("policy.") && name != "access.export";
         for call in calls(name, signature, &hidden_id, &receipt) {
             let ask = |user: &mut User| {
                 user.client.begin(user.extra.clone());
