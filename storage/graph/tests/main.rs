@@ -9,8 +9,6 @@
 mod beside_times;
 mod builds;
 mod bulk;
-mod bulk_beside;
-mod bulk_into;
 mod busy_pages;
 mod created;
 mod edited;

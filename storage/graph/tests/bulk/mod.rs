@@ -1,5 +1,8 @@
 //! Bulk batches: the same graph as by transactions, and nothing lost or doubled in a crash.
 
+mod beside;
+mod into;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
