@@ -31,14 +31,26 @@ def session(port: int, database: str, schema: list[str]) -> Iterator[Session]:
         yield asked
 
 
+def import_csv(program: Path, files: list[str], home: Path) -> None:
+    """Loads files into a data directory of Retrograph."""
+    load([str(program), "import", "csv", "--data", str(home), "--graph", "measured", *files])
+
+
+@contextmanager
+def started(program: Path, home: Path, schema: list[str], *settings: str) -> Iterator[tuple[Session, int]]:
+    """Starts Retrograph on a loaded data directory, and gives a session and the number of the server's process."""
+    port = free_port()
+    place = ["--data", str(home), "--graph", "measured"]
+    server = [str(program), "serve", *place, "--listen", f"127.0.0.1:{port}", "--grpc-local=false", "--no-auth", *settings]
+    with running(server, port) as process, session(port, "measured", schema) as asked:
+        yield asked, process
+
+
 def retrograph(program: Path) -> Server:
     @contextmanager
     def serve(files: list[str], schema: list[str], home: Path) -> Iterator[Session]:
-        place = ["--data", str(home), "--graph", "measured"]
-        load([str(program), "import", "csv", *place, *files])
-        port = free_port()
-        server = [str(program), "serve", *place, "--listen", f"127.0.0.1:{port}", "--grpc-local=false", "--no-auth"]
-        with running(server, port), session(port, "measured", schema) as asked:
+        import_csv(program, files, home)
+        with started(program, home, schema) as (asked, _):
             yield asked
 
     return serve

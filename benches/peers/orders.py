@@ -144,16 +144,20 @@ def store_reads(operator: Any) -> int:
     return int(operator["pageCacheMisses"]) + sum(map(store_reads, operator.get("children", [])))
 
 
+def until_cached(asked: Session, text: str) -> None:
+    """Repeats a query until it finds all in memory."""
+    for _ in range(WARMING_MAX):
+        if not store_reads(asked.run(f"PROFILE {text}").consume().profile):
+            return
+    sys.exit(f"{text} still reads the store: the graph does not fit into memory")
+
+
 def warm(asked: Session) -> None:
     """Reads all of the graph until it is in memory."""
     properties = [f"MATCH (n:{label}) RETURN sum(n.id + n.rare + n.half)" for label in NODES]
     lists = [f"MATCH (n) WITH n SKIP 0 MATCH (n){arrow}(m) RETURN count(DISTINCT m)" for arrow in ("-->", "<--")]
     for text in [*properties, *lists, "MATCH (a)-[r]->(b) RETURN count(DISTINCT a), count(DISTINCT b)"]:
-        for _ in range(WARMING_MAX):
-            if not store_reads(asked.run(f"PROFILE {text}").consume().profile):
-                break
-        else:
-            sys.exit(f"{text} still reads the store: the graph does not fit into memory")
+        until_cached(asked, text)
 
 
 def main() -> None:
