@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 requirements=benches/peers/present/requirements.txt
 case ${1:-} in
-  present | snb | documents | reports | changes) place=(--packages "$3") ;;
+  present | snb | patterns | finance | documents | reports | changes) place=(--packages "$3") ;;
   past) place=(--packages "$3") requirements=benches/peers/requirements.txt ;;
   jobs | loading | writing | imports) place=(--place "$3") ;;
   orders) place=() ;;
@@ -17,6 +17,8 @@ Name a comparison, as in `make peers WITH=snb`:
   present    reads and writes of the present: Neo4j, FalkorDB, Ladybug, DuckDB, SQLite
   past       reads of the past: Raphtory, Grafeo (needs Node.js)
   snb        LDBC SNB Interactive: Neo4j
+  patterns   patterns over a whole graph, modelled on LDBC LSQB: Neo4j, DuckDB
+  finance    transfers, loans and owners, modelled on LDBC FinBench: Neo4j, DuckDB
   documents  texts, embeddings and long lists: Neo4j
   reports    sums, groups and distinct values: Neo4j, DuckDB
   changes    large updates and deletions: Neo4j
