@@ -65,6 +65,36 @@ impl Expansion {
         }
     }
 
+    /// Appends the neighbours and relationships of two lists of a node in order. A loop is in both lists, and is taken once.
+    fn merge(
+        &mut self,
+        node: NodeId,
+        [(first, mut left), (second, mut right)]: [(&Self, Range<usize>); 2],
+        wanted: Wanted<'_>,
+    ) {
+        let key =
+            |list: &Self, at: usize| (list.neighbours[at], list.relationships.get(at).copied());
+        let mut push = |(neighbour, id): (NodeId, Option<RelationshipId>)| {
+            self.neighbours.push(neighbour);
+            self.relationships
+                .extend(id.filter(|_| wanted.with_relationships));
+        };
+        while !left.is_empty() && !right.is_empty() {
+            let (one, other) = (key(first, left.start), key(second, right.start));
+            let is_left = one <= other;
+            if is_left || other.0 != node {
+                push(if is_left { one } else { other });
+            }
+            left.start += usize::from(is_left);
+            right.start += usize::from(!is_left);
+        }
+        left.for_each(|at| push(key(first, at)));
+        right
+            .map(|at| key(second, at))
+            .filter(|entry| entry.0 != node)
+            .for_each(push);
+    }
+
     /// Forgets the entries and keeps the memory.
     pub fn clear(&mut self) {
         self.rows.clear();
@@ -284,7 +314,14 @@ impl RawRead {
     ) -> Result<usize, GraphError> {
         let is_full = |out: &Expansion| out.len() >= wanted.limit;
         let Some(direction) = wanted.direction.filter(|_| !is_full(out)) else {
-            return self.append_each(nodes, wanted, out);
+            return match wanted.types.len() == 1
+                && nodes.len() >= PREFETCHED_MIN
+                && !is_full(out)
+                && self.hides_none_of(wanted.types)
+            {
+                true => self.append_both_ways(nodes, wanted, out),
+                false => self.append_each(nodes, wanted, out),
+            };
         };
         let listed = self.images().adjacency_pages(direction, self.rows);
         let find = |id| {
@@ -328,6 +365,41 @@ impl RawRead {
             done = self.append_together(paged, fetched, others, wanted, out)?;
         }
         self.note_wanted(&nodes[..done], wanted);
+        Ok(done)
+    }
+
+    /// The same for one type in both directions: the lists of each direction are read together, and merged.
+    fn append_both_ways(
+        &self,
+        nodes: &[NodeId],
+        wanted: Wanted<'_>,
+        out: &mut Expansion,
+    ) -> Result<usize, GraphError> {
+        let (mut lists, mut done) = ([Expansion::default(), Expansion::default()], nodes.len());
+        for (direction, list) in Direction::ALL.into_iter().zip(&mut lists) {
+            let one_way = Wanted {
+                direction: Some(direction),
+                limit: wanted.limit - out.len(),
+                ..wanted
+            };
+            done = self.append_lists(&nodes[..done], one_way, list)?;
+        }
+        let [first, second] = &lists;
+        out.reserve(first.len() + second.len(), wanted);
+        let (mut of_first, mut of_second) = (0..0, 0..0);
+        for (row, node) in nodes[..done].iter().enumerate() {
+            of_first = first.entries_of(row, of_first.end);
+            of_second = second.entries_of(row, of_second.end);
+            out.merge(
+                *node,
+                [(first, of_first.clone()), (second, of_second.clone())],
+                wanted,
+            );
+            out.rows.resize(out.neighbours.len(), row as u32);
+            if out.len() >= wanted.limit {
+                return Ok(row + 1);
+            }
+        }
         Ok(done)
     }
 
