@@ -8,7 +8,8 @@ use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::{Scale, Zone};
 use retrograph_graph::{
-    Column, CommitInfo, Expansion, Graph, GraphOptions, GraphRead, Isolation, Sequence, Transaction,
+    Column, CommitInfo, Expansion, Graph, GraphOptions, GraphRead, Isolation, Reads, Sequence,
+    Transaction,
 };
 
 const SEQ: Sequence = Sequence(0);
@@ -138,4 +139,37 @@ fn with_and_without_pages_changes_and_own_writes_and_in_the_past() {
         check(&graph.read_at(first).unwrap(), &nodes, random);
         graph.build_images().unwrap();
     }
+}
+
+#[test]
+fn a_batch_that_finds_no_pages_reads_their_blocks_in_bulk() {
+    let graph = Graph::in_memory().unwrap();
+    let transaction = graph.begin(Isolation::Snapshot);
+    let type_id = transaction.type_id("T").unwrap();
+    let nodes =
+        Vec::from_iter((0..20_000).map(|_| transaction.create_node(SEQ, &[], vec![]).unwrap()));
+    for pair in nodes.chunks(20) {
+        transaction
+            .create_relationship(SEQ, type_id, pair[0], pair[1], vec![])
+            .unwrap();
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    graph.clear_images();
+    let (read, mut found, before) = (
+        graph.read_latest(),
+        Expansion::default(),
+        Reads::of_thread().rows,
+    );
+    read.expand_batch(
+        &nodes,
+        Some(Direction::Outgoing),
+        &[],
+        false,
+        usize::MAX,
+        &mut found,
+    )
+    .unwrap();
+    assert!(found.neighbours.iter().eq(nodes.iter().skip(1).step_by(20)));
+    let rows = Reads::of_thread().rows - before;
+    assert!(rows < 10_000, "{rows} rows were read");
 }

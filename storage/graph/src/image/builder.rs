@@ -71,6 +71,7 @@ impl Shared {
             What::Neighbours(index) => Ok(self.grow_neighbours(index)),
         };
         self.requests.lock().built(what, when);
+        self.idle.notify_all();
         let more = result?;
         if let Some(more) = more {
             self.request(more, When::Present, self.recorded());

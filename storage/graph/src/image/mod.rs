@@ -25,7 +25,7 @@
 //!
 //! Pages are built after repeated misses by one thread of the graph ([`requests`], [`builder`]), which then also lets go of
 //! those used least lately, so that the pages of all graphs stay within one budget ([`memory`], [`eviction`]); their arrays go to a
-//! file ([`spill`]). Nobody waits for it: a read that finds no page reads rows. Nothing here decides what is true; with images
+//! file ([`spill`]). A read that finds no page reads rows, and only one that keeps missing a page builds it. Nothing here decides what is true; with images
 //! switched off every answer is the same.
 
 pub(crate) mod arrays;
@@ -286,7 +286,7 @@ pub(crate) struct Shared {
     evicted: AtomicU64,
     requests: Mutex<Requests>,
     wake: Condvar,
-    /// Told when a page that nobody had asked for has been built.
+    /// Told when a page has been built.
     idle: Condvar,
     stop: AtomicBool,
 }
@@ -654,6 +654,9 @@ impl Images {
             When::Present
         };
         self.ask_for(what, when, version, Source::Rows);
+        if !is_past {
+            self.shared.help_with(what);
+        }
     }
 
     #[cold]

@@ -1,7 +1,9 @@
 //! Which pages are built, and when: those that readers miss first, then all of the present. A thread of the graph does it,
-//! so that no reader waits.
+//! so that a short read never waits. A reader that keeps missing a page which is due [builds it](Shared::help_with) instead of reading its
+//! rows one by one.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -21,6 +23,11 @@ const MISSES_MAX: usize = 1 << 16;
 const SHORTAGE: u32 = 16;
 /// For how long from now on misses build nothing, at most.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// A reader builds the page of a block once that has been missed so often in the queue. If another thread is building it, the reader waits
+/// so long at most.
+const HELP_MISSES: u32 = 64;
+const HELP_PATIENCE: Duration = Duration::from_millis(50);
 
 /// Writers get the page of a unique index once they have looked up so many values in its rows, and one for so many of these.
 const CHECKS_MIN: u64 = 4_096;
@@ -46,7 +53,8 @@ pub(super) struct Requests {
     /// How many values writers have looked up in the rows of a unique index.
     checks: HashMap<What, u64>,
     queue: VecDeque<(What, When, Version)>,
-    queued: HashSet<(What, When)>,
+    /// What is in the queue or being built, and how often it has been missed since.
+    queued: HashMap<(What, When), u32>,
     /// What there is to be built once somebody reads.
     expected: Option<Everything>,
     /// What is built of the present when nobody waits for anything else.
@@ -71,7 +79,7 @@ impl Shared {
     pub(super) fn miss(&self, what: What, when: When, version: Version, source: Source) -> bool {
         let mut requests = self.requests.lock();
         let pause_end = requests.pause_ends[source as usize];
-        if requests.queued.contains(&(what, when)) || requests.rests(what, when) {
+        if requests.queued.contains_key(&(what, when)) || requests.rests(what, when) {
             return false;
         }
         if requests.misses.len() >= MISSES_MAX {
@@ -88,8 +96,12 @@ impl Shared {
             return false;
         }
         requests.misses.remove(&(what, when));
-        requests.queued.insert((what, when));
-        requests.queue.push_back((what, when, version));
+        requests.queued.insert((what, when), 0);
+        match what {
+            // No reader builds it, and a scan may ask it about every node.
+            What::Label(_) => requests.queue.push_front((what, when, version)),
+            _ => requests.queue.push_back((what, when, version)),
+        }
         if let Some(everything) = requests.expected.take()
             && !is_short
         {
@@ -99,10 +111,53 @@ impl Shared {
         true
     }
 
+    /// Builds a page of the present in the calling thread, or waits for it, if readers keep missing it. One pass over the rows of a block
+    /// takes as long as a few hundred seeks.
+    pub(super) fn help_with(&self, what: What) {
+        let is_of_block = matches!(
+            what,
+            What::Adjacency(..) | What::Records(..) | What::Ends(_) | What::Column(..)
+        );
+        // The thread that applies a commit must not build pages in the middle of it.
+        let is_applying = self.writing.load(Ordering::SeqCst) > self.recorded().0;
+        if !is_of_block || is_applying || !self.options.background || self.options.memory.is_short()
+        {
+            return;
+        }
+        let (key, mut requests) = ((what, When::Present), self.requests.lock());
+        let Some(misses) = requests.queued.get_mut(&key) else {
+            return;
+        };
+        *misses += 1;
+        if *misses < HELP_MISSES {
+            return;
+        }
+        *misses = 0;
+        let place = requests
+            .queue
+            .iter()
+            .position(|(what, when, _)| (*what, *when) == key);
+        match place.and_then(|place| requests.queue.remove(place)) {
+            Some(request) => {
+                drop(requests);
+                // A failure of the store is for the read to report, which goes on without the page.
+                let _ = self.build(request);
+            }
+            None => {
+                _ = self.idle.wait_while_for(
+                    &mut requests,
+                    |requests| requests.queued.contains_key(&key),
+                    HELP_PATIENCE,
+                )
+            }
+        }
+    }
+
     /// Has something built whatever the number of misses.
     pub(super) fn request(&self, what: What, when: When, version: Version) {
         let mut requests = self.requests.lock();
-        if requests.queued.insert((what, when)) {
+        if let Entry::Vacant(vacant) = requests.queued.entry((what, when)) {
+            vacant.insert(0);
             requests.queue.push_back((what, when, version));
             self.wake.notify_one();
         }
