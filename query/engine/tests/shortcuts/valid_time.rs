@@ -174,3 +174,26 @@ fn instants_share_what_is_read_of_late_commits() {
     let reads = most_reads(&summary);
     assert!(reads < 20 * 600, "{reads}");
 }
+
+#[test]
+fn a_join_resolves_each_corrected_value_once() {
+    let runner = Runner::new(&[
+        "UNWIND range(0, 3) AS i CREATE (:T {i: i}) VALID FROM date('2015-01-01')",
+        "UNWIND range(0, 199) AS i MATCH (t:T {i: i % 4}) CREATE (:S {g: i % 7})-[:AT]->(t) VALID FROM date('2016-01-01')",
+        "UNWIND range(0, 599) AS i MATCH (t:T {i: i % 4}) CREATE (:P {i: i, g: i % 7, was: i % 7})-[:IN]->(t) VALID FROM date('2016-01-01')",
+        "MATCH (p:P) WHERE p.i % 2 = 0 SET p.g = p.g + 1 VALID FROM date('2019-01-01')",
+    ]);
+    let count = |year: u32, value: &str| {
+        let join = format!(
+            "MATCH (s:S) RETURN sum(COUNT {{ (s)-[:AT]->(t)<-[:IN]-(p) WHERE {value} - s.g = 0 }})"
+        );
+        let before = retrograph_graph::Reads::of_thread().pages;
+        let rows = runner.rows(&format!("FOR VALID_TIME AS OF date('{year}-01-01') {join}"));
+        (rows, retrograph_graph::Reads::of_thread().pages - before)
+    };
+    let (early, pages) = count(2018, "p.g");
+    assert!(pages < 10_000, "{pages} pages for 30,000 pairs");
+    assert_eq!(early, count(2018, "p.was").0);
+    assert_eq!(count(2020, "p.g").0, count(2020, "p.was + 1 - p.i % 2").0);
+    assert_ne!(early, count(2020, "p.g").0);
+}

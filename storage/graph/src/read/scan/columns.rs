@@ -158,10 +158,11 @@ impl RawRead {
         }
         let Some(usual) = (0..ids.len()).find(|at| others.get(*at) != Some(at)) else {
             *out = Column::default();
-            return ids.iter().try_for_each(|id| {
-                self.property((*id).into(), key)
-                    .map(|value| out.push(value))
-            });
+            let elements = Vec::from_iter(ids.iter().map(|id| (*id).into()));
+            self.resolved_properties(&elements, key)?
+                .into_iter()
+                .for_each(|value| out.push(value));
+            return Ok(());
         };
         // A neighbour is read in the place of each, whose own record must not be noted.
         let mut stored = ids.to_vec();
@@ -180,10 +181,10 @@ impl RawRead {
         key: KeyId,
         out: &mut Column,
     ) -> Result<()> {
+        let elements = Vec::from_iter(places.iter().map(|at| ids[*at].into()));
         let seen = places
             .into_iter()
-            .map(|at| Ok((at, self.property(ids[at].into(), key)?)));
-        let seen = seen.collect::<Result<Vec<_>>>()?.into_iter();
+            .zip(self.resolved_properties(&elements, key)?);
         out.set_all(seen.map(|(row, value)| (row, Cow::Owned(value))));
         Ok(())
     }

@@ -10,6 +10,7 @@ mod backdated;
 pub(crate) mod backdated_elements;
 pub(crate) mod backdated_rows;
 mod periods;
+mod resolved;
 mod state_at;
 pub(crate) mod summaries;
 pub(crate) mod timeline_columns;
@@ -21,6 +22,7 @@ use std::sync::Arc;
 
 use self::backdated::Late;
 use self::backdated_elements::local_of;
+use self::resolved::Resolved;
 use self::timeline_columns::{Judged, Verdict};
 use super::scan::membership::Among;
 use super::{RawRead, Result, place};
@@ -47,6 +49,7 @@ pub(crate) struct Moment {
     pub(super) late: Option<Late>,
     /// By space. The clones of a view share it.
     pub(super) judged: Arc<[Judged; 2]>,
+    resolved: Arc<Resolved>,
 }
 
 /// Keeps the first error of tests in a visit that has no way to fail.
@@ -86,6 +89,7 @@ impl Moment {
             stated,
             late: None,
             judged: Arc::default(),
+            resolved: Arc::default(),
         })
     }
 }
@@ -114,6 +118,7 @@ impl RawRead {
                 stated,
                 late,
                 judged: Arc::default(),
+                resolved: Arc::default(),
             }),
             ..self.clone()
         })
