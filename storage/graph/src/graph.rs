@@ -606,6 +606,12 @@ impl Graph {
         self.replica().images.clear();
     }
 
+    /// How many there are of something at the latest version, as [estimates](GraphRead::estimates) would say now.
+    #[must_use]
+    pub fn estimate(&self, counted: crate::Counted) -> u64 {
+        self.replica.load().count_now(counted.statistic())
+    }
+
     /// What there is of read images.
     #[must_use]
     pub fn image_statistics(&self) -> ImageStatistics {

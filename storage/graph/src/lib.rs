@@ -71,7 +71,7 @@ pub use store::blocks::BLOCK_IDS;
 pub use store::encoding::record::{ElementState, set_property};
 pub use store::holds::Hold;
 pub use store::migration::stored_format;
-pub use store::statistics::{Estimates, IndexEstimate};
+pub use store::statistics::{Counted, Estimates, IndexEstimate};
 pub use store::{cold, encoding, kv, rows, statistics};
 pub use transaction::retry_queue::{Attempts, IsOver, Wants};
 pub use transaction::{GoOn, Isolation, Mark, PipelinedCommit, Sequence, Transaction};

@@ -26,6 +26,7 @@ use crate::ids::{IndexId, LabelId, SystemTime, Version};
 use crate::image::{Everything, Images, ValuesOf};
 use crate::personal::lookup::Lookups;
 use crate::read::Summaries;
+use crate::read::statistics::sample::SampledDegrees;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::store::blocks::Blocks;
 use crate::store::cold::Cold;
@@ -58,6 +59,7 @@ pub(crate) struct Replica {
     pub blocks: RwLock<Blocks>,
     pub counts: RwLock<foldhash::HashMap<Statistic, u64>>,
     pub distinct: Mutex<HashMap<(IndexId, usize), (u64, u64)>>,
+    pub degrees: Mutex<SampledDegrees>,
     /// By index, once asked for: the elements that had other values before it than when it was complete.
     pub unindexed: Mutex<HashMap<IndexId, Arc<RoaringTreemap>>>,
     pub observers: ArcSwap<Vec<Arc<dyn ApplyObserver>>>,
@@ -117,6 +119,7 @@ impl Replica {
             blocks: RwLock::new(blocks),
             counts: RwLock::new(counts),
             distinct: Mutex::default(),
+            degrees: Mutex::default(),
             observers: ArcSwap::from_pointee(observers),
             images,
             writing,

@@ -12,7 +12,7 @@ pub(crate) mod expand;
 mod history;
 mod index;
 mod scan;
-mod statistics;
+pub(crate) mod statistics;
 mod valid_time;
 
 use std::collections::BTreeMap;

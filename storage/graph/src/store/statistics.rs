@@ -37,6 +37,44 @@ pub struct Estimates {
     pub indexes: BTreeMap<IndexId, IndexEstimate>,
 }
 
+/// Something of which [`Estimates`] have a count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Counted {
+    /// The nodes of a label, or all.
+    Nodes(Option<LabelId>),
+    /// The relationships of a type, or all.
+    Relationships(Option<TypeId>),
+    /// The entries of an index.
+    Entries(IndexId),
+}
+
+impl Counted {
+    pub(crate) fn statistic(self) -> Statistic {
+        match self {
+            Self::Nodes(label) => label.map_or(Statistic::Nodes, Statistic::Label),
+            Self::Relationships(type_id) => {
+                type_id.map_or(Statistic::Relationships, Statistic::Type)
+            }
+            Self::Entries(index) => Statistic::Index(index),
+        }
+    }
+}
+
+impl Estimates {
+    /// One of the counts.
+    #[must_use]
+    pub fn count(&self, counted: Counted) -> u64 {
+        let count = match counted {
+            Counted::Nodes(None) => Some(&self.nodes),
+            Counted::Nodes(Some(label)) => self.nodes_by_label.get(&label),
+            Counted::Relationships(None) => Some(&self.relationships),
+            Counted::Relationships(Some(type_id)) => self.relationships_by_type.get(&type_id),
+            Counted::Entries(index) => self.indexes.get(&index).map(|index| &index.entries),
+        };
+        count.copied().unwrap_or(0)
+    }
+}
+
 /// The size of an index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IndexEstimate {

@@ -458,6 +458,18 @@ impl GraphRead {
             .map_or(Ok(None), |raw| raw.end_labels(type_id, is_start))
     }
 
+    /// About how many relationships of a type a node with a label has in a direction. `None` for a restricted caller.
+    pub fn mean_degree(
+        &self,
+        label: LabelId,
+        type_id: TypeId,
+        direction: Direction,
+    ) -> Result<Option<f64>> {
+        self.unrestricted()
+            .map(|raw| raw.mean_degree(label, type_id, direction))
+            .transpose()
+    }
+
     /// The same view, which notes what is read through it and is slower for that. `None` unless the view was asked for by
     /// its version, in a graph without stated valid times and personal properties.
     #[must_use]

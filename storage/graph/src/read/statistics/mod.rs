@@ -2,4 +2,4 @@
 
 pub(crate) mod churn;
 mod counts;
-mod sample;
+pub(crate) mod sample;
