@@ -8,8 +8,8 @@ use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
 use retrograph_engine::{
-    Collected, Effect, Needs, Output, Parameters, QueryError, RequiredPrivileges, Right,
-    RunOptions, RuntimeError,
+    Collected, Needs, Output, Parameters, QueryError, RequiredPrivileges, Right, RunOptions,
+    RuntimeError,
 };
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
@@ -37,7 +37,7 @@ pub(crate) fn procedure(database: &Arc<Database>) -> Procedure {
         parameters: owned(&[("indexes", Type::Map), ("constraints", Type::Map), ("dropExisting", Type::Boolean)]),
         required: 2,
         results: owned(&[("label", Type::Any), ("key", Type::String), ("keys", Type::list()), ("unique", Type::Boolean), ("action", Type::String)]),
-        needs: Needs::new(Right::Read, Effect::Administration),
+        needs: Needs::administering_locally(Right::Read),
         body: Arc::new(move |context, arguments, sink| {
             let database = weak.upgrade().ok_or_else(|| RuntimeError::argument("the database is closed"))?;
             assert(&database, context, arguments)?.into_iter().try_for_each(|(item, action)| {

@@ -39,6 +39,8 @@ pub struct Needs {
     pub right: Right,
     /// What is changed.
     pub effect: Effect,
+    /// Whether an administration leaves the graph `system` alone, so that the leader of any graph can do it.
+    pub is_local: bool,
 }
 
 impl Needs {
@@ -60,7 +62,21 @@ impl Needs {
     /// Any other combination.
     #[must_use]
     pub const fn new(right: Right, effect: Effect) -> Self {
-        Self { right, effect }
+        Self {
+            right,
+            effect,
+            is_local: false,
+        }
+    }
+
+    /// An administration of the member or the graph on which it is called.
+    #[must_use]
+    pub const fn administering_locally(right: Right) -> Self {
+        Self {
+            right,
+            effect: Effect::Administration,
+            is_local: true,
+        }
     }
 
     const fn reading(right: Right) -> Self {

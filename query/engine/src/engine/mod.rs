@@ -639,6 +639,15 @@ impl Engine {
     }
 
     fn compile(
+    /// Whether a statement on a graph may change the graph `system`. A text that cannot be compiled changes nothing.
+    #[must_use]
+    pub fn changes_catalog(&self, graph: &Arc<Graph>, text: &str) -> bool {
+        let prepared = self.prepare(graph, None, text, &RunOptions::default());
+        prepared.is_ok_and(|(it, _)| {
+            it.mode != Some(StatementMode::Explain) && it.plan.changes_catalog()
+        })
+    }
+
         &self,
         (graph, visibility): (&Arc<Graph>, Option<&Arc<Visibility>>),
         text: &str,

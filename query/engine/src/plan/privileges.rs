@@ -52,6 +52,13 @@ impl Plan {
         effects.fold(own, Effect::max)
     }
 
+    /// Whether it may change the graph `system`.
+    pub(crate) fn changes_catalog(&self) -> bool {
+        self.calls
+            .iter()
+            .any(|it| it.needs.effect == Effect::Administration && !it.needs.is_local)
+    }
+
     /// The activity of its commit if the caller names none: the procedure with which it undoes something.
     pub(crate) fn undoing(&self) -> Option<std::sync::Arc<str>> {
         let mut names = self.calls.iter().map(|procedure| &*procedure.name);

@@ -202,10 +202,7 @@ fn verify(database: &Arc<Database>) -> Procedure {
 fn cancel(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        (
-            "graph.cancelJob",
-            Needs::new(Right::Read, Effect::Administration),
-        ),
+        ("graph.cancelJob", Needs::administering_locally(Right::Read)),
         "Ends a `job` of the `kind` 'export', 'query' or 'verification' for good: its next step is refused. No row if there \
          is none. For whoever began it, and those who administer.",
         &[("job", Type::String), ("kind", Type::String)],

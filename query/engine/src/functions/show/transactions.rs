@@ -10,7 +10,7 @@ use super::{Listing, Row, listing_of, named, optional};
 use crate::base::activity::RunningTransaction;
 use crate::base::host::Host;
 use crate::base::host_info::Caller;
-use crate::base::needs::{Effect, Needs, Right};
+use crate::base::needs::{Needs, Right};
 use crate::base::types::Type;
 use crate::functions::temporal::instant_utc;
 use crate::functions::text;
@@ -139,7 +139,7 @@ pub(super) fn terminate(host: &Arc<Host>) -> Listing {
     let host = Arc::clone(host);
     listing_of(
         "TERMINATE TRANSACTIONS",
-        Needs::new(Right::Login, Effect::Administration),
+        Needs::administering_locally(Right::Login),
         &columns,
         3,
         move |context, arguments| {
