@@ -54,4 +54,5 @@ pub use engine::{
     options, trace,
 };
 pub use retrograph_admission::{CancelToken, Reservation, Ticket};
+pub use retrograph_spill::SpillSpace;
 pub use rules::{Edition, Rule, RuleSet, RuleSettings};

@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use retrograph_engine::rules::Stress;
 use retrograph_engine::{
-    Collected, Engine, EngineSettings, Parameters, Rule, RuleSet, RuleSettings, RunOptions, Summary,
+    Collected, Engine, EngineSettings, Parameters, Rule, RuleSet, RuleSettings, RunOptions,
+    SpillSpace, Summary,
 };
 use retrograph_graph::Graph;
 
@@ -36,11 +37,13 @@ fn graph() -> Arc<Graph> {
 }
 
 fn engine(rules: RuleSettings) -> Engine {
-    Engine::new(EngineSettings {
+    let engine = Engine::new(EngineSettings {
         rules,
         cores: 4,
         ..EngineSettings::default()
-    })
+    });
+    engine.spill_to(SpillSpace::new(std::env::temp_dir(), 1 << 30));
+    engine
 }
 
 fn run(
@@ -96,9 +99,13 @@ fn each_rule_applies_to_its_example_and_can_be_switched_off() {
             lowers_thresholds,
             node_doublings,
             relationship_doublings,
-            takes_last_order: false,
+            ..Stress::default()
         },
     );
+    let spilling = Stress {
+        spills_early: true,
+        ..Stress::default()
+    };
     let (graph, mut never_applied, mut without_rows) = (graph(), Vec::new(), Vec::new());
     // One takes a query that runs long, and has its example in `trials.rs`. The other takes the crate `retrograph-views`.
     for rule in Rule::ALL
@@ -109,7 +116,7 @@ fn each_rule_applies_to_its_example_and_can_be_switched_off() {
         let text = examples
             .remove(rule.name())
             .unwrap_or_else(|| panic!("{} has no example", rule.name()));
-        let applied = stresses.into_iter().find_map(|stress| {
+        let applied = stresses.into_iter().chain([spilling]).find_map(|stress| {
             let engine = engine(RuleSettings {
                 stress,
                 ..RuleSettings::default()

@@ -72,6 +72,16 @@ impl Pool {
         self.bytes_max.load(Ordering::Relaxed)
     }
 
+    /// The least of its limit and those of all budgets around.
+    #[must_use]
+    pub fn least_bytes_max(&self) -> usize {
+        let around = self
+            .around
+            .as_ref()
+            .map_or(usize::MAX, |around| around.least_bytes_max());
+        self.bytes_max().min(around)
+    }
+
     /// Takes memory, here and in all budgets around.
     ///
     /// # Errors

@@ -120,6 +120,17 @@ pub enum QueryError {
         /// The limit.
         limit_bytes: usize,
     },
+    /// The query has too little memory, and could not go on with its rows on disk.
+    #[error(
+        "{operator} needs more memory than the query may take, and {cause}; let it hold fewer rows at a time, or raise \
+         engine.memory_bytes_max or engine.spill_bytes_max"
+    )]
+    SpillFailed {
+        /// The operator whose rows they are.
+        operator: &'static str,
+        /// What went wrong.
+        cause: String,
+    },
     /// A budget of memory that the query shares with others is used up.
     #[error(
         "{operator} needs more memory than {whose} has left of {bytes_max} bytes; {}",
@@ -178,6 +189,7 @@ impl QueryError {
             Self::Terminated => "Terminated",
             Self::TimedOut { .. } => "TimedOut",
             Self::OutOfMemory { .. } => "OutOfMemory",
+            Self::SpillFailed { .. } => "SpillFailed",
             Self::OverBudget { .. } => "OverBudget",
             Self::TooManyRows { .. } => "TooManyRows",
             Self::Overloaded { .. } => "Overloaded",

@@ -25,7 +25,9 @@ impl QueryError {
             Self::OverBudget {
                 is_shared: true, ..
             } => ErrorCode::MemoryShort,
-            Self::OverBudget { .. } | Self::OutOfMemory { .. } => ErrorCode::OutOfMemory,
+            Self::OverBudget { .. } | Self::OutOfMemory { .. } | Self::SpillFailed { .. } => {
+                ErrorCode::OutOfMemory
+            }
             Self::TooManyRows { .. } => ErrorCode::TooManyRows,
             Self::Overloaded { .. } => ErrorCode::Overloaded,
             Self::AfterCommits { error, .. } => error.code(),

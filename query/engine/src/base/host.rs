@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::RwLock;
+use retrograph_graph::GraphRead;
 
 use super::activity::Activity;
 use super::host_info::{HostInfo, NoHost, Servers, Setting};
@@ -17,6 +18,8 @@ pub(crate) struct Host {
     pub(crate) servers: RwLock<Option<Arc<Servers>>>,
     /// The settings of the engine.
     pub(crate) settings: RwLock<Vec<Setting>>,
+    /// Forgets the cached plans and answers of the graph of a view.
+    pub(crate) clear_caches: Box<dyn Fn(&GraphRead) + Send + Sync>,
 }
 
 impl Host {
@@ -36,6 +39,7 @@ impl Default for Host {
             info: RwLock::new(Arc::new(NoHost)),
             servers: RwLock::default(),
             settings: RwLock::default(),
+            clear_caches: Box::new(|_| {}),
         }
     }
 }

@@ -258,6 +258,7 @@ fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
         11 => Ok(Edition::Overlaps),
         12 => Ok(Edition::Hierarchies),
         13 => Ok(Edition::Pushdown),
+        14 => Ok(Edition::Clauses),
         found => Err(DecodeError::Unknown {
             what,
             found,

@@ -13,6 +13,7 @@
 
 mod adaptive;
 mod contention;
+mod drift;
 pub mod execution;
 pub mod options;
 mod plan_cache;
@@ -38,6 +39,7 @@ use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::Version;
 use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
+use retrograph_spill::SpillSpace;
 use run::Run;
 use run::materialized::DeferredRead;
 pub use settings::EngineSettings;
@@ -79,13 +81,14 @@ pub struct Engine {
     memory_bytes_max: AtomicUsize,
     /// The rules that are switched off now.
     disabled_rules: RwLock<RuleSet>,
-    cache: PlanCache,
-    past_answers: PastAnswers,
+    cache: Arc<PlanCache>,
+    past_answers: Arc<PastAnswers>,
     cores: Cores,
     procedures: RwLock<Arc<Procedures>>,
     rewriters: RwLock<Arc<[Arc<dyn Rewriter>]>>,
     csv: RwLock<Option<Arc<dyn CsvSource>>>,
     views: RwLock<Option<Arc<dyn ViewCatalog>>>,
+    spill: OnceLock<Arc<SpillSpace>>,
     host: Arc<Host>,
     contended: Arc<Contended>,
 }
@@ -258,14 +261,24 @@ impl Engine {
     /// An engine with the built-in procedures.
     #[must_use]
     pub fn new(settings: EngineSettings) -> Self {
-        let cache = PlanCache::new(settings.plan_cache_bytes_max);
+        let cache = Arc::new(PlanCache::new(settings.plan_cache_bytes_max));
+        let past_answers = Arc::new(PastAnswers::new(settings.past_answers_bytes_max));
+        // Plans hold procedures, which hold the host.
+        let caches = (Arc::downgrade(&cache), Arc::downgrade(&past_answers));
         let host = Arc::new(Host {
+            clear_caches: Box::new(move |read| {
+                caches.0.upgrade().inspect(|plans| plans.clear_graph(read));
+                caches
+                    .1
+                    .upgrade()
+                    .inspect(|answers| answers.clear_graph(read));
+            }),
             settings: RwLock::new(settings.described()),
             ..Host::default()
         });
         let procedures = Procedures::new(Arc::clone(&host));
         Self {
-            past_answers: PastAnswers::new(settings.past_answers_bytes_max),
+            past_answers,
             cores: Cores::new(settings.cores),
             memory_bytes_max: AtomicUsize::new(settings.memory_bytes_max),
             disabled_rules: RwLock::new(settings.rules.disabled),
@@ -275,6 +288,7 @@ impl Engine {
             rewriters: RwLock::default(),
             csv: RwLock::default(),
             views: RwLock::default(),
+            spill: OnceLock::new(),
             host,
             contended: Arc::default(),
         }
@@ -309,6 +323,17 @@ impl Engine {
         self.memory_bytes_max
             .store(memory_bytes_max, Ordering::Relaxed);
         self.describe_settings();
+    }
+
+    /// Lets sorts, aggregations and hash joins move their rows to files when memory is short. The first space that is given stays.
+    pub fn spill_to(&self, space: Arc<SpillSpace>) {
+        self.spill.get_or_init(|| space);
+    }
+
+    /// Where they do so, if anywhere.
+    #[must_use]
+    pub fn spill_space(&self) -> Option<&Arc<SpillSpace>> {
+        self.spill.get()
     }
 
     /// Switches these optimiser rules off for the statements that begin from now on, and all others on.
@@ -614,6 +639,15 @@ impl Engine {
             .collect())
     }
 
+    /// Whether a statement on a graph may change the graph `system`. A text that cannot be compiled changes nothing.
+    #[must_use]
+    pub fn changes_catalog(&self, graph: &Arc<Graph>, text: &str) -> bool {
+        let prepared = self.prepare(graph, None, text, &RunOptions::default());
+        prepared.is_ok_and(|(it, _)| {
+            it.mode != Some(StatementMode::Explain) && it.plan.changes_catalog()
+        })
+    }
+
     /// Asks everything that runs on a graph to end, for one that was [retired](Graph::retire). What runs on the
     /// calling thread asked for it and goes on.
     pub fn end_transactions_on(&self, graph: &Arc<Graph>) {
@@ -639,15 +673,6 @@ impl Engine {
     }
 
     fn compile(
-    /// Whether a statement on a graph may change the graph `system`. A text that cannot be compiled changes nothing.
-    #[must_use]
-    pub fn changes_catalog(&self, graph: &Arc<Graph>, text: &str) -> bool {
-        let prepared = self.prepare(graph, None, text, &RunOptions::default());
-        prepared.is_ok_and(|(it, _)| {
-            it.mode != Some(StatementMode::Explain) && it.plan.changes_catalog()
-        })
-    }
-
         &self,
         (graph, visibility): (&Arc<Graph>, Option<&Arc<Visibility>>),
         text: &str,

@@ -2,7 +2,7 @@
 //!
 //! Plans are kept by graph, text and the caller's visibility. A plan names labels, types and keys by tokens that are never
 //! reused and holds no version, so it stays right until the schema changes: each carries the schema
-//! epoch for which it was made. Texts that are compiled at the same time are compiled once. Over its
+//! epoch for which it was made. A plan is also made again when its counts have [drifted](super::drift). Texts that are compiled at the same time are compiled once. Over its
 //! budget the cache forgets what was used least recently. Texts that hold passwords are not kept.
 
 use std::hash::{BuildHasher, Hash, Hasher};
@@ -11,8 +11,8 @@ use std::sync::{Arc, Weak};
 
 use hashbrown::HashTable;
 use parking_lot::{Mutex, RwLock};
-use retrograph_graph::Graph;
 use retrograph_graph::visibility::Visibility;
+use retrograph_graph::{Graph, GraphRead};
 
 use super::prepared::Prepared;
 use crate::base::error::QueryError;
@@ -35,7 +35,7 @@ struct Entry {
 pub struct PlanStatistics {
     /// How often a plan was asked for.
     pub lookups: u64,
-    /// How often one was made, because there was none or the schema had changed.
+    /// How often one was made, because there was none, or the schema or the counts had changed.
     pub compiled: u64,
     /// About how many bytes the plans take that are kept.
     pub bytes: usize,
@@ -134,6 +134,7 @@ impl PlanCache {
         let mut slot = entry.plan.lock();
         if let Some(plan) = &*slot
             && plan.epoch == epoch
+            && !plan.counts.have_drifted(graph)
         {
             return Ok((Arc::clone(plan), true));
         }
@@ -152,15 +153,31 @@ impl PlanCache {
             self.forget(&entry);
             return Ok((plan, false));
         }
-        *slot = Some(Arc::clone(&plan));
+        let replaced = slot.replace(Arc::clone(&plan));
         drop(slot);
-        self.grow(entry.bytes());
+        self.grow(replaced.map_or_else(
+            || entry.bytes(),
+            |old| plan.bytes().saturating_sub(old.bytes()),
+        ));
         Ok((plan, false))
     }
 
     /// Forgets everything, for a change that the schema epoch does not show.
     pub(crate) fn clear(&self) {
         *self.entries.write() = Entries::default();
+    }
+
+    /// Forgets the plans over the graph of a view.
+    pub(crate) fn clear_graph(&self, read: &GraphRead) {
+        let Entries { table, bytes } = &mut *self.entries.write();
+        for entry in table.extract_if(|entry| {
+            entry
+                .graph
+                .upgrade()
+                .is_some_and(|graph| read.is_of(&graph))
+        }) {
+            *bytes = bytes.saturating_sub(entry.bytes());
+        }
     }
 
     fn forget(&self, entry: &Arc<Entry>) {

@@ -17,6 +17,7 @@ use retrograph_graph::value::Value;
 use smallvec::SmallVec;
 
 use super::adaptive::alternatives::Alternatives;
+use super::drift::PlannedCounts;
 use super::options::Parameters;
 use super::rewriter::Rewriter;
 use super::run::materialized::Substitutes;
@@ -75,6 +76,8 @@ pub(crate) struct Prepared {
     pub(super) reading: usize,
     /// The schema for which the plan was made.
     pub(crate) epoch: u64,
+    /// The counts for which it was made.
+    pub(super) counts: PlannedCounts,
     /// The slots of the columns.
     pub(crate) slots: Vec<Slot>,
     /// Whether its last run was short.
@@ -186,8 +189,8 @@ impl Prepared {
         } = request;
         let began_us = clock.now().0;
         let statement = request.statement()?;
-        let schema = ViewSchema::new(read, rules.stress);
-        let schema = NotedSchema::new(&schema, told);
+        let of_view = ViewSchema::new(read, rules.stress);
+        let schema = NotedSchema::new(&of_view, told);
         let compiled = within(limits, |is_stopped| {
             compile_until(&statement, text, &schema, procedures, rules, is_stopped)
         })??;
@@ -213,6 +216,7 @@ impl Prepared {
         Ok(Self {
             repeats,
             is_ordered,
+            counts: PlannedCounts::new(&answers, of_view.estimates()),
             follows_from_state: of_state == Repeats::Always,
             alternatives: may_be_replaced.then(|| Alternatives::new(Arc::clone(&answers), took_us)),
             reading: determinism::steps_that_repeat(&mut plan.pipeline),

@@ -229,6 +229,19 @@ impl PastAnswers {
         Lookup::Known(answer)
     }
 
+    /// Forgets the answers about the graph of a view.
+    pub fn clear_graph(&self, read: &GraphRead) {
+        let (kept, identity) = (&mut *self.kept.lock(), read.identity());
+        let is_of_graph = |question: &&Question| {
+            identity
+                .as_ref()
+                .is_some_and(|identity| identity.graph == question.graph)
+        };
+        for question in Vec::from_iter(kept.answers.keys().filter(is_of_graph).cloned()) {
+            kept.forget(&question);
+        }
+    }
+
     /// Keeps an answer, if it is worth it.
     pub fn keep(&self, question: Question, answer: Answer) {
         if answer.took < TIME_MIN || answer.bytes > ANSWER_BYTES_MAX {

@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use retrograph_graph::ids::{KeyId, LabelId, TypeId};
+use retrograph_graph::ids::{Direction, KeyId, LabelId, TypeId};
 use retrograph_graph::{
-    ASSUMED_NODES_OF_LABEL, Estimates, GraphError, GraphRead, IndexEstimate, IndexSort,
+    ASSUMED_NODES_OF_LABEL, Counted, Estimates, GraphError, GraphRead, IndexEstimate, IndexSort,
     ReadCatalog, RuleDefinition, RuleKind, Target,
 };
 
@@ -32,7 +32,10 @@ pub(super) struct ViewSchema {
 /// Of the ends of relationships, a label that is said to be that of all has at least this share.
 const NEARLY_ALL: f64 = 0.95;
 
-/// The share of a label that none of a sample of ends has, at most.
+/// A sample of ends tells too little about a label with a smaller share.
+const RARE: f64 = 0.04;
+
+/// The share of a label that no sample has met, at most.
 const MISSED: f64 = 0.01;
 
 /// For a restricted caller, so many elements are assumed to have each value of an index that is not unique.
@@ -52,6 +55,11 @@ impl ViewSchema {
             read: read.clone(),
             end_labels: RefCell::default(),
         }
+    }
+
+    /// The counts that it gives the planner; none for a restricted caller.
+    pub(super) const fn estimates(&self) -> Option<&Estimates> {
+        self.estimates.as_ref()
     }
 
     fn index_estimate(&self, rule: &RuleDefinition) -> IndexEstimate {
@@ -94,6 +102,24 @@ impl ViewSchema {
             self.read.end_labels(type_id, is_start).ok().flatten()
         });
         answer(labels.as_ref()?)
+    }
+
+    /// The share of a label that few ends of a type have, from a sample of its own nodes. All people may be located somewhere,
+    /// although nearly all that is located is a message.
+    fn rare_share(&self, type_id: TypeId, label: LabelId, is_start: bool) -> f64 {
+        let direction = if is_start {
+            Direction::Outgoing
+        } else {
+            Direction::Incoming
+        };
+        let nodes = self.nodes(Some(label)) as f64;
+        match self.read.mean_degree(label, type_id, direction) {
+            Ok(Some(degree)) if degree > 0.0 => {
+                (degree * nodes / self.relationships(Some(type_id)).max(1) as f64).min(2.0 * RARE)
+            }
+            // A label that both samples have missed is rare, which is not none.
+            _ => (nodes / self.nodes(None).max(1) as f64).min(MISSED),
+        }
     }
 }
 
@@ -170,10 +196,7 @@ impl Schema for ViewSchema {
     fn nodes(&self, label: Option<LabelId>) -> u64 {
         let count = match (&self.estimates, label) {
             (None, _) => self.read.estimate_nodes(label),
-            (Some(estimates), None) => estimates.nodes,
-            (Some(estimates), Some(label)) => {
-                estimates.nodes_by_label.get(&label).copied().unwrap_or(0)
-            }
+            (Some(estimates), _) => estimates.count(Counted::Nodes(label)),
         };
         doubled(count, self.stress.node_doublings)
     }
@@ -193,21 +216,18 @@ impl Schema for ViewSchema {
         let count = match (&self.estimates, type_id) {
             (None, None) => ASSUMED_RELATIONSHIPS,
             (None, Some(_)) => ASSUMED_RELATIONSHIPS_OF_TYPE,
-            (Some(estimates), None) => estimates.relationships,
-            (Some(estimates), Some(id)) => estimates
-                .relationships_by_type
-                .get(&id)
-                .copied()
-                .unwrap_or(0),
+            (Some(estimates), _) => estimates.count(Counted::Relationships(type_id)),
         };
         doubled(count, self.stress.relationship_doublings)
     }
 
     fn end_share(&self, type_id: TypeId, label: LabelId, is_start: bool) -> Option<f64> {
-        self.of_ends(type_id, is_start, |labels| {
-            // A label that the sample has missed is rare, which is not none.
-            let of_nodes = self.nodes(Some(label)) as f64 / self.nodes(None).max(1) as f64;
-            Some(labels.get(&label).copied().unwrap_or(of_nodes.min(MISSED)))
+        let share = self.of_ends(type_id, is_start, |labels| {
+            Some(labels.get(&label).copied().unwrap_or(0.0))
+        })?;
+        Some(match share < RARE {
+            true => self.rare_share(type_id, label, is_start),
+            false => share,
         })
     }
 

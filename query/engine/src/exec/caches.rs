@@ -8,6 +8,8 @@ use retrograph_graph::{EndCheck, ViewStamp};
 use super::context::Context;
 use super::expressions::in_list::Membership;
 use super::memoize::{Memoize, Site};
+use super::operators::expand::count_matches::KnownCounts;
+use super::operators::expand::intersection::Sides;
 use super::operators::expand::list_heads::Heads;
 use super::operators::join::hubs::HubJoin;
 use super::operators::join::nodes::NodeJoin;
@@ -35,11 +37,15 @@ pub(crate) struct Memo {
     pub(super) end_checks: ByAddress<(View, EndCheck)>,
     /// For a walk that was stopped at hubs.
     pub(super) list_heads: ByAddress<Heads>,
+    /// For a branch whose matches are counted.
+    pub(super) counts: ByAddress<Box<KnownCounts>>,
+    /// For a walk after which a cycle is closed.
+    pub(super) intersections: ByAddress<Box<Sides>>,
     /// For a pattern over a range of time.
     pub(super) narrowings: ByAddress<Narrowing>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) memoized: ByAddress<Box<Memoize>, Site>,
-    /// The part of `bytes` that these take.
+    /// The part of `bytes` that these take, with the counts and the intersections. Another thread can begin without them.
     pub(super) memoized_bytes: usize,
     /// The long list or map of a variable that was held back last, and its bytes.
     pub(super) sizes: ByAddress<(Value, usize), Slot>,

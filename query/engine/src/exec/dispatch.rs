@@ -7,7 +7,7 @@ use super::context::Context;
 use super::expressions::kernels::Selected;
 use super::expressions::{elements, eval, kernels};
 use super::operators::aggregate::OrderedStep;
-use super::operators::expand::{bound_relationships, degree};
+use super::operators::expand::{bound_relationships, count_matches, degree, intersection};
 use super::operators::join::optional_factorization;
 use super::operators::path::{quantified, shortest, variable_length};
 use super::operators::scan::relationships::RelationshipScan;
@@ -141,8 +141,24 @@ pub(super) fn operate(
             batch.set(*slot, Vector::ints(degrees));
             rest.push(context, batch)
         }
+        Operator::CountMatches(count) => {
+            let Kind::Nested { inner: states, .. } = kind else {
+                return Ok(Flow::More);
+            };
+            let mut counts = count_matches::counts(count, states, &batch, context)?;
+            batch = degree::without_zeros(&mut counts, batch, live);
+            batch.retain(live);
+            batch.set(count.slot, Vector::ints(counts));
+            rest.push(context, batch)
+        }
+        Operator::Expand { .. } | Operator::Filter(_) if state.is_passed => {
+            rest.push(context, batch)
+        }
         Operator::Expand { walk, relationship } => {
-            expand::expand(walk, *relationship, &batch, live, context, rest)
+            match intersection::Cycle::closed_after(step, rest.steps(), &batch, context) {
+                Some(cycle) => cycle.close(&batch, live, context, rest),
+                None => expand::expand(walk, *relationship, &batch, live, context, rest),
+            }
         }
         Operator::ExpandVariable {
             walk,
@@ -245,7 +261,6 @@ pub(super) fn operate(
             rest,
         ),
         Operator::MatchVersions(pattern) => time_range::find(pattern, &batch, live, context, rest),
-        Operator::Filter(_) if state.is_passed => rest.push(context, batch),
         Operator::Filter(predicate) => {
             let keep = match eval(predicate, &batch, context) {
                 Ok(keep) => keep,

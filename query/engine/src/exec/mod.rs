@@ -2,7 +2,8 @@
 //!
 //! `pipeline` pushes batches of rows through the steps of a plan, and `dispatch` hands each batch to its operator in
 //! `operators`. A `batch` holds one `vector` of values for each slot, and `expressions` computes such vectors. The
-//! `context` holds the views, limits and transaction of one execution. `morsels` shares a scan among threads.
+//! `context` holds the views, limits and transaction of one execution. `morsels` shares a scan among threads, and `spill`
+//! keeps rows on disk.
 //!
 //! Invariants: the plan is never changed by running it; a step sees the graph through the view that
 //! [`context::Context::enter`] sets; a batch that is pushed on has at least one row; whoever loops over
@@ -25,6 +26,7 @@ mod profiler;
 pub(crate) mod result_rows;
 mod row_buffer;
 mod row_expander;
+mod spill;
 pub(crate) mod vector;
 
 pub(crate) use self::expressions::eval_single;

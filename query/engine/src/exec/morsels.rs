@@ -221,6 +221,9 @@ pub(super) fn scan(
         // Starting threads takes a part of the time that it has run alone. Twice that is to be left.
         let is_short = left < 2 * passed;
         let last = &rest.states()[steps - 1];
+        if matches!(&last.kind, Kind::Aggregate(state) if state.has_spilled()) {
+            continue;
+        }
         let hashing = hashing_time(last);
         let spared = since
             .elapsed()
@@ -417,7 +420,9 @@ fn merge(
         rest.finish(steps - 1, context)?;
         let State { live, kind, .. } = &mut rest.states()[steps - 1];
         match (kind, state) {
-            (Kind::Aggregate(own), Some(Kind::Aggregate(more))) => own.merge(*more, context)?,
+            (Kind::Aggregate(own), Some(Kind::Aggregate(more))) if !own.has_spilled() => {
+                own.merge(*more, context)?
+            }
             (Kind::Sort(own), Some(Kind::Sort(more))) => own.merge(*more, live, context)?,
             _ => {
                 if draw(&mut Part::of(morsel.ids, Role::Alone), context, rest)? == Flow::Stop {

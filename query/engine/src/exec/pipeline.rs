@@ -24,6 +24,7 @@ use super::live_slots::{Live, live_after};
 use super::memoize::steps as reused;
 use super::operators::aggregate::distinct::DistinctState;
 use super::operators::aggregate::{AggregateState, per_row};
+use super::operators::expand::count_matches;
 use super::operators::join::pattern_factorization::MatchOnce;
 use super::operators::join::patterns;
 use super::operators::sort::SortState;
@@ -62,7 +63,7 @@ pub(crate) struct State {
     pub(crate) kind: Kind,
     /// Whether it is within no other step.
     pub(crate) is_outermost: bool,
-    /// Whether it is a filter that the rows which come now are known to pass.
+    /// Whether it is a filter, or an expand between known nodes, whose work is done for the rows that come now.
     pub(crate) is_passed: bool,
 }
 
@@ -143,7 +144,7 @@ impl<'r> Rest<'r> {
         })
     }
 
-    /// The same for the filter behind so many steps, none of which holds rows back.
+    /// The same for the filter, or the expand between known nodes, behind so many steps, none of which holds rows back.
     pub(crate) fn through_filter<T>(&mut self, at: usize, work: impl FnOnce(&mut Self) -> T) -> T {
         self.states[at].is_passed = true;
         let done = work(self);
@@ -290,8 +291,14 @@ pub(crate) fn outermost_states(pipeline: &Pipeline, end: &Live) -> Vec<State> {
 pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind {
     match operator {
         Operator::Aggregate {
-            keys, aggregates, ..
-        } => Kind::Aggregate(Box::new(AggregateState::new(keys, aggregates))),
+            keys,
+            aggregates,
+            ordered,
+        } => Kind::Aggregate(Box::new(AggregateState::new(
+            keys,
+            aggregates,
+            ordered.is_none(),
+        ))),
         Operator::Distinct { .. } => Kind::Distinct(Box::default()),
         Operator::Sort { .. } => Kind::Sort(Box::default()),
         Operator::TopFilter { .. } => Kind::TopFilter(TopFilter::default()),
@@ -320,6 +327,10 @@ pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind
                 .map(|branch| states_of(branch, live))
                 .collect(),
             mode: Mode::Rows,
+        },
+        Operator::CountMatches(count) => Kind::Nested {
+            inner: count_matches::states(count),
+            mode: Mode::Batches,
         },
         Operator::Fork(branches) => Kind::Fork(Box::new(ForkState::new(branches, live))),
         Operator::InTransactions(call) => {
@@ -554,7 +565,7 @@ fn finish_first(
             (Kind::Fork(fork), Operator::Fork(branches)) => {
                 fork.finish(branches, context, &mut rest)?;
             }
-            (Kind::Distinct(distinct), _) => distinct.finish(context),
+            (Kind::Distinct(distinct), _) => distinct.finish(context, &mut rest)?,
             (Kind::Sort(sort), Operator::Sort { keys, .. }) => {
                 sort.finish(keys, &state.live, context, &mut rest)?;
             }

@@ -4,7 +4,7 @@
 
 use super::aggregate::{
     count_store, count_subtraction, count_to_degree, elimination, first_entries,
-    optional_factorization, pattern_factorization, streaming, unique_key,
+    optional_factorization, pattern_factorization, streaming, unique_key, weights,
 };
 use super::join_order::start_point;
 use super::limit::{
@@ -32,6 +32,9 @@ pub(crate) fn finish(plan: &mut Plan, rules: &Rules, schema: &dyn Schema) {
     // The limits and lists that the last passes add leave no choice to the plan.
     plan.repeats = determinism::of(&mut plan.pipeline);
     count_less(plan, &columns, rules);
+    if !plan.commits {
+        weights::pipeline(&mut plan.pipeline, &mut plan.slot_names, schema, rules);
+    }
     plan.width = plan.slot_names.len();
     plan.nests_deeply = nesting::of_pipeline(&mut plan.pipeline) > nesting::UNCHECKED_MAX;
     let mut next = 0;

@@ -8,6 +8,7 @@
 
 pub mod composite_seek;
 pub mod corrected;
+pub mod count_matches;
 pub(crate) mod determinism;
 pub mod explain;
 pub mod expression;

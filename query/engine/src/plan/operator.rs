@@ -9,6 +9,7 @@ use retrograph_graph::ids::{Direction, IndexId};
 
 use super::ViewClause;
 use super::composite_seek::RowSeek;
+use super::count_matches::CountMatches;
 use super::expression::{Comparison, Expression, KeyToken, LabelToken, Slot, TypeToken};
 use super::path_program::PathProgram;
 use super::slots::{SlotSet, expression_reads};
@@ -248,7 +249,8 @@ pub struct AggregateCall {
     pub aggregator: Aggregator,
     /// Whether equal inputs count once.
     pub distinct: bool,
-    /// The arguments; none for `count(*)`. A percentile has two.
+    /// The arguments; none for `count(*)`. A percentile has two. So has a `sum` or `avg` of rows that stand for several
+    /// each: the second argument says for how many.
     pub arguments: Vec<Expression>,
     /// Of `collect`: no more than so many of its first items are read.
     pub items_read: Option<usize>,
@@ -558,6 +560,8 @@ pub enum Operator {
         /// Whether rows without any are kept instead, with 0.
         keeps_all: bool,
     },
+    /// How many matches a branch of a pattern has, where their number is all that is wanted. A row without any is dropped.
+    CountMatches(Box<CountMatches>),
     /// Trails: walks that use no relationship twice.
     ExpandVariable {
         /// How to walk.

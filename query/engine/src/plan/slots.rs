@@ -206,6 +206,11 @@ impl Uses {
                 self.reads.extend(used.iter().flat_map(|used| used.ends));
                 self.fill(*slot);
             }
+            Operator::CountMatches(count) => {
+                self.read(count.from);
+                count.parts().for_each(|part| self.pipeline(&part.pipeline));
+                self.fill(count.slot);
+            }
             Operator::Expand { walk, relationship } => {
                 self.walk(walk);
                 self.fills.extend(relationship.iter());

@@ -12,6 +12,7 @@ pub fn nested(operator: &mut Operator, f: &mut dyn FnMut(&mut Pipeline)) {
         | Operator::Apply { inner, .. }
         | Operator::MatchOnce { inner, .. } => f(inner),
         Operator::InTransactions(call) => f(&mut call.inner),
+        Operator::CountMatches(count) => count.parts_mut().for_each(|part| f(&mut part.pipeline)),
         Operator::Union(branches) | Operator::Fork(branches) => branches.iter_mut().for_each(f),
         Operator::Merge { find, .. } => f(find),
         Operator::Foreach { body, .. } => f(body),

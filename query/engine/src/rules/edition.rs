@@ -41,6 +41,9 @@ pub enum Edition {
     /// A pattern is looked for by conditions in later clauses and behind its subquery, also under other names. An OPTIONAL MATCH
     /// whose rows without a match are dropped is a MATCH. Ends of relationships and paths are the nodes of the pattern. A query
     /// about most relationships of a type begins at the end by which it wants its first rows.
-    #[default]
     Pushdown = 13,
+    /// Consecutive `MATCH` clauses are one pattern whenever that is cheaper, and that pattern has other orders to try. A walk may
+    /// give each end once if a `UNION`, an `IN` or a step after a `CALL` drops the duplicates.
+    #[default]
+    Clauses = 14,
 }

@@ -32,6 +32,8 @@ pub struct Stress {
     pub lowers_thresholds: bool,
     /// Whether the planner takes the last of the join orders that a slow query would try, in place of the cheapest.
     pub takes_last_order: bool,
+    /// Whether operators spill their first rows to disk, where they usually wait until memory is short.
+    pub spills_early: bool,
     /// The planner is told of `2^node_doublings` times as many nodes as there are.
     pub node_doublings: u8,
     /// The planner is told of `2^relationship_doublings` times as many relationships as there are.

@@ -68,7 +68,7 @@ rules! {
         SemiJoinReordering "semi_join_reordering" Conditions
             "Starts a `MATCH` at a selective pattern that stands in its `WHERE`.";
         MatchMerging "match_merging" Conditions
-            "Plans consecutive `MATCH` clauses as one pattern, if that saves a scan.";
+            "Plans consecutive `MATCH` clauses as one pattern, if that is estimated to be cheaper.";
         TopN "top_n" Greedy
             "Tells a sort the `LIMIT` that follows it, so that the sort keeps only that many rows.";
         OrderedIndexSeek "ordered_index_seek" Seeks
@@ -137,6 +137,10 @@ rules! {
             "Adds a `LIMIT` to a `COLLECT` subquery or pattern comprehension of which only the first items are read.";
         CountLimit "count_limit" Greedy
             "Stops a search for paths at the first match if its count is only compared with 0.";
+        CountPushdown "count_pushdown" Greedy
+            "Counts the matches of a branch of a pattern once for each node, if an aggregation reads nothing else of that branch.";
+        EagerAggregation "eager_aggregation" Greedy
+            "Merges the rows that have reached the same nodes before a pattern goes on, if only an aggregation or `DISTINCT` follows.";
     }
     executor {
         ResultCache "result_cache"
@@ -167,6 +171,10 @@ rules! {
             "Skips the label test after an expand if all relationships of the type end at that label.";
         ExpandIntersection "expand_intersection"
             "Reads the relationships of a node once for all rows that are to be connected with it.";
+        CycleIntersection "cycle_intersection"
+            "Closes a cycle by intersecting the sorted neighbour lists of the two nodes that the rows already have.";
+        Spill "spill"
+            "Moves the rows of a sort, aggregation, `DISTINCT` or hash join to a temporary file when memory is short.";
         NodeHashJoin "node_hash_join"
             "Builds a hash table for a node scan that many rows repeat with an equality predicate.";
         PatternHashJoin "pattern_hash_join"

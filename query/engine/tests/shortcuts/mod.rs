@@ -19,8 +19,8 @@ mod valid_time;
 use std::sync::Arc;
 
 use retrograph_engine::{
-    Answers, Collected, Edition, Engine, EngineSettings, Output, Parameters, QueryError,
-    RunOptions, Summary,
+    Answers, Collected, Edition, Engine, EngineSettings, Output, Parameters, QueryError, Rule,
+    RuleSet, RunOptions, Summary,
 };
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::{Graph, GraphOptions, ImageOptions};
@@ -147,6 +147,14 @@ impl Runner {
             .run(&format!("PROFILE {text}"), &RunOptions::default())
             .expect(text);
         (rows, most_rows(&summary))
+    }
+
+    /// The rows of a query without some rules, and the most that left one of its steps.
+    fn profile_without(&self, rules: &[Rule], text: &str) -> (Rows, u64) {
+        self.engine.disable_rules(rules.iter().copied().collect());
+        let profiled = self.profile(text);
+        self.engine.disable_rules(RuleSet::default());
+        profiled
     }
 
     /// The most rows that leave a step of a query, as an edition of the planner has it.

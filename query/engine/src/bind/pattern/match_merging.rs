@@ -1,7 +1,7 @@
 //! MATCH clauses that follow one another: `MATCH (m:Movie) MATCH (m)<-[:ACTED_IN]-(:Actor {id: $id})` begins at the actor.
 //!
-//! Each is planned as it stands, since people choose that order, too. Their steps give way to those of one pattern only if that
-//! spares a scan. A plan for a trial of one of them keeps them apart.
+//! Each clause is planned as it stands, and then together with those before it. The one pattern replaces the steps of the clauses if it
+//! is cheaper. A plan for a trial of another order of one clause keeps them apart.
 
 use crate::bind::{Binder, Steps};
 use crate::optimize::cost::DEPTH_ESTIMATED_MAX;
@@ -11,13 +11,17 @@ use crate::optimize::query_graph::{Length, QueryGraph};
 use crate::plan::Operator;
 use crate::plan::purity::is_movable_test;
 use crate::plan::slots::Earlier;
-use crate::rules::Rule;
+use crate::rules::{Edition, Rule};
 
 /// Planning takes time by the fourth power of the nodes, and comes again for each clause.
-const NODES_MAX: usize = 10;
-const CLAUSES_MAX: usize = 8;
+const NODES_MAX: usize = 16;
+const CLAUSES_MAX: usize = 16;
 
-/// By how much the one pattern has to beat the clauses.
+/// The limits before [`Edition::Clauses`], which counted a node of the next clause again.
+const EARLIER_NODES_MAX: usize = 10;
+const EARLIER_CLAUSES_MAX: usize = 8;
+
+/// By how much the one pattern has to beat clauses that scan nothing. People choose the order of those, and estimates know no hubs.
 const GAIN_MIN: f64 = 2.0;
 
 /// The last clauses that may be taken as one.
@@ -33,12 +37,14 @@ pub(crate) struct Consecutive {
     end: usize,
     cost: f64,
     scans: usize,
+    /// The number that the clauses have as one pattern, if that has several orders.
+    number: Option<u32>,
 }
 
 impl Binder<'_> {
     /// Adds the steps of a MATCH that is not optional.
     pub(crate) fn push_match(&self, graph: QueryGraph, earlier: Earlier, steps: &mut Steps) {
-        let clauses = steps.take_matches(steps.steps.len(), &graph);
+        let clauses = steps.take_matches(steps.steps.len(), &graph, self.rules.edition);
         let mut clauses = clauses.unwrap_or_else(|| {
             Box::new(Consecutive {
                 graph: QueryGraph::default(),
@@ -49,6 +55,7 @@ impl Binder<'_> {
                 cost: 0.0,
                 scans: 0,
                 end: 0,
+                number: None,
             })
         });
         clauses.push(self.solve(&graph, earlier, steps.rows), steps);
@@ -66,7 +73,7 @@ impl Binder<'_> {
                 .is_some_and(|it| it.end == before.len())
         {
             graph.demand(test.clone(), true);
-            if let Some(clauses) = steps.take_matches(before.len(), &graph) {
+            if let Some(clauses) = steps.take_matches(before.len(), &graph, self.rules.edition) {
                 self.join(clauses, graph, self.earlier_slots(), steps);
             }
         }
@@ -85,7 +92,7 @@ impl Binder<'_> {
         }
         let is_connected = graph.arguments(earlier).last() >= Some(&clauses.earlier.end);
         clauses.graph.append(graph);
-        if is_connected && let Some(joined) = self.joined(&clauses, steps.rows) {
+        if is_connected && let Some(joined) = self.joined(&mut clauses, steps.rows) {
             steps.steps.truncate(clauses.first_step);
             (clauses.cost, clauses.scans) = (0.0, 0);
             self.rules.note(Rule::MatchMerging);
@@ -117,26 +124,50 @@ impl Binder<'_> {
     }
 
     /// The steps of all as one pattern, if they are better than those that leave so many rows.
-    fn joined(&self, clauses: &Consecutive, rows: f64) -> Option<Solution> {
+    fn joined(&self, clauses: &mut Consecutive, rows: f64) -> Option<Solution> {
         let mut tried = self.schema.alternative().into_iter();
         let numbers = clauses.first_pattern..self.patterns.get();
-        if clauses.scans == 0 || tried.any(|tried| numbers.contains(&tried.pattern)) {
+        if tried.any(|tried| numbers.contains(&tried.pattern)) {
             return None;
         }
-        let joined = self.cheapest(&clauses.graph, clauses.earlier, clauses.rows);
-        let is_cheaper = GAIN_MIN * (joined.cost + joined.rows) < clauses.cost + rows;
-        (is_cheaper && joined.scans() < clauses.scans).then_some(joined)
+        let apart = clauses.cost + rows;
+        let beats = |joined: &Solution, gain: f64| gain * (joined.cost + joined.rows) < apart;
+        if self.rules.edition < Edition::Clauses {
+            let joined = (clauses.scans > 0)
+                .then(|| self.cheapest(&clauses.graph, clauses.earlier, clauses.rows))?;
+            return (beats(&joined, GAIN_MIN) && joined.scans() < clauses.scans).then_some(joined);
+        }
+        let joined = self.ordered(&clauses.graph, clauses.earlier, clauses.rows);
+        if let Some(shorter) = std::mem::replace(&mut clauses.number, joined.number) {
+            self.forget_orders(shorter);
+        }
+        let gain = if clauses.scans == 0 { GAIN_MIN } else { 1.0 };
+        (joined.is_tried || beats(&joined.solution, gain)).then_some(joined.solution)
     }
 }
 
 impl Steps {
     /// Takes out the clauses, if their steps end at a place and they have room for one more.
-    fn take_matches(&mut self, end: usize, next: &QueryGraph) -> Option<Box<Consecutive>> {
-        self.matches.take().filter(|clauses| {
-            clauses.end == end
-                && clauses.graph.clauses.len() < CLAUSES_MAX
-                && clauses.graph.nodes.len() + next.nodes.len() <= NODES_MAX
-        })
+    fn take_matches(
+        &mut self,
+        end: usize,
+        next: &QueryGraph,
+        edition: Edition,
+    ) -> Option<Box<Consecutive>> {
+        let has_room = |QueryGraph { clauses, nodes, .. }: &QueryGraph| {
+            if edition < Edition::Clauses {
+                return clauses.len() < EARLIER_CLAUSES_MAX
+                    && nodes.len() + next.nodes.len() <= EARLIER_NODES_MAX;
+            }
+            let new = next
+                .nodes
+                .iter()
+                .filter(|new| nodes.iter().all(|node| node.slot != new.slot));
+            clauses.len() < CLAUSES_MAX && nodes.len() + new.count() <= NODES_MAX
+        };
+        self.matches
+            .take()
+            .filter(|clauses| clauses.end == end && has_room(&clauses.graph))
     }
 }
 

@@ -339,6 +339,11 @@ impl Run<'_> {
                 .rules
                 .threshold(self.engine.settings.shared_after, Duration::ZERO),
         });
+        context.spill = self
+            .engine
+            .spill
+            .get()
+            .filter(|_| self.rules.allows(Rule::Spill));
         let options = self.options;
         context.commits = self.commits.map(|graph| Commits {
             graph,

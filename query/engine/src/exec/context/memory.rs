@@ -9,6 +9,9 @@ use crate::exec::caches::Memo;
 /// The memo takes this part at most of the memory that the query has left.
 const MEMO_PART: usize = 4;
 
+/// An operator that holds less gains nothing by spilling.
+const SPILLED_BYTES_MIN: usize = 32 << 10;
+
 impl Context<'_> {
     /// What is kept for later rows.
     pub(crate) fn memo(&mut self) -> &mut Memo {
@@ -44,6 +47,15 @@ impl Context<'_> {
         }
         (self.memo().bytes, *charged) = (all, bytes);
         true
+    }
+
+    /// The same for a part that another thread of the query can begin without.
+    pub(crate) fn resize_memoized(&mut self, charged: &mut usize, bytes: usize) -> bool {
+        let before = *charged;
+        let fits = self.resize_memo(charged, bytes);
+        let memo = self.memo();
+        memo.memoized_bytes = memo.memoized_bytes - before + *charged;
+        fits
     }
 
     /// Drops all that the memo is charged for. No step may be running, as those hold their parts of it.
@@ -126,6 +138,25 @@ impl Context<'_> {
             .memory_bytes_max
             .saturating_sub(self.memory_bytes)
             .saturating_sub(self.changes_bytes)
+    }
+
+    /// The least of the query's own limit and those of the budgets that it shares.
+    pub(crate) fn least_memory_limit(&self) -> usize {
+        let ticket = self.limits.account.ticket();
+        let shared = ticket.map_or(usize::MAX, |ticket| ticket.pool().least_bytes_max());
+        shared.min(self.limits.memory_bytes_max)
+    }
+
+    /// Whether an operator that holds so many bytes, of which some are charged, should move rows to disk. It does so at half of what
+    /// the others leave it, because the operators after it need memory while it gives its rows.
+    #[inline]
+    pub(crate) fn should_spill(&self, bytes: usize, charged: usize) -> bool {
+        let others = self.memory_bytes.saturating_sub(charged) + self.changes_bytes;
+        let is_short = || {
+            bytes >= SPILLED_BYTES_MIN
+                && bytes >= self.least_memory_limit().saturating_sub(others) / 2
+        };
+        self.spill.is_some() && (self.rules.settings.stress.spills_early || is_short())
     }
 
     /// Gives memory back.

@@ -25,6 +25,7 @@ use retrograph_graph::personal::SubjectTrace;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Value, ViewNumber};
 use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
+use retrograph_spill::SpillSpace;
 pub(crate) use work::Watcher;
 
 use super::account::Account;
@@ -158,6 +159,8 @@ pub(crate) struct Context<'a> {
     pub(crate) commits: Option<Commits<'a>>,
     /// The cores that its scans may ask for; none unless it only reads, and repeats.
     pub(crate) help: Option<Help<'a>>,
+    /// Where its operators may spill rows; none once that has turned out to have no room.
+    pub(crate) spill: Option<&'a Arc<SpillSpace>>,
     /// Whether a row is dropped for which a filter fails.
     pub(crate) drops_failing_rows: bool,
     /// Whether the [depth](super::expressions::depth_limit) of variables is looked at.
@@ -350,6 +353,7 @@ impl<'a> Context<'a> {
             stacks: 0,
             commits: None,
             help: None,
+            spill: None,
             drops_failing_rows: false,
             helps: None,
             watcher: None,
@@ -430,6 +434,7 @@ impl<'a> Context<'a> {
             stacks: self.stacks,
             commits: None,
             help: None,
+            spill: self.spill,
             drops_failing_rows: false,
             helps: None,
             watcher: None,

@@ -126,6 +126,21 @@ impl Groups {
         columns
     }
 
+    /// Puts all keys into one table. No group may be added afterwards.
+    pub(crate) fn freeze(&mut self) {
+        for (vectors, rows) in batches(self.take_keys()) {
+            self.keys.numbers(&Vec::from_iter(&vectors), rows);
+        }
+        if self.width == 1 {
+            self.by_key = (0..self.keys.len()).collect();
+        }
+    }
+
+    /// After that, the group of each row that has one.
+    pub(crate) fn known(&self, columns: &[&Vector], rows: usize) -> Vec<Option<u32>> {
+        self.keys.known(columns, rows)
+    }
+
     /// The group of each row, by the values of its key.
     pub(crate) fn of_rows(&mut self, vectors: &[impl Borrow<Vector>], rows: usize) -> Vec<u32> {
         let columns: SmallVec<[&Vector; 4]> = vectors.iter().map(Borrow::borrow).collect();

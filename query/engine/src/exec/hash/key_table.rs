@@ -87,6 +87,35 @@ impl KeyTable {
         }
     }
 
+    /// The number of each row whose key it has. It gets no new keys.
+    pub(crate) fn known(&self, columns: &[&Vector], rows: usize) -> Vec<Option<u32>> {
+        let find = |(row, hash): (usize, u32)| {
+            let is_same = |number: u32| {
+                let mut places = self.columns.iter().zip(columns);
+                places.all(|(own, column)| {
+                    are_equivalent(&own.vector().value(number as usize), &column.value(row))
+                })
+            };
+            let found = self.table.find(widened(hash), |(own, number)| {
+                *own == hash && is_same(*number)
+            });
+            found.map(|(_, number)| *number)
+        };
+        self.hasher
+            .of_rows(columns, rows)
+            .into_iter()
+            .enumerate()
+            .map(find)
+            .collect()
+    }
+
+    /// The rows whose keys it lacks.
+    pub(crate) fn unknown(&self, columns: &[&Vector], rows: usize) -> Vec<u32> {
+        let each = (0..).zip(self.known(columns, rows));
+        each.filter_map(|(row, number)| number.is_none().then_some(row))
+            .collect()
+    }
+
     /// Each row gets the first key with its hash, which is checked column by column. The loops are short, so that the processor waits
     /// for the memory of many rows at once. What is left is new, but for a few.
     fn look_up(&mut self, columns: &[&Vector], rows: usize) -> Numbered {

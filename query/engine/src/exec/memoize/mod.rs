@@ -115,8 +115,7 @@ impl Table {
 
     /// Drops all results, and gives their memory back.
     fn clear(&mut self, context: &mut Context<'_>) {
-        context.memo().memoized_bytes -= self.charged;
-        context.resize_memo(&mut self.charged, 0);
+        context.resize_memoized(&mut self.charged, 0);
         *self = Self::default();
         self.follow(context);
     }
@@ -124,10 +123,6 @@ impl Table {
     /// Takes more memory, if the query has room for it.
     fn charge(&mut self, bytes: usize, context: &mut Context<'_>) -> bool {
         let all = self.charged + bytes;
-        let fits = context.resize_memo(&mut self.charged, all);
-        if fits {
-            context.memo().memoized_bytes += bytes;
-        }
-        fits
+        context.resize_memoized(&mut self.charged, all)
     }
 }

@@ -65,6 +65,11 @@ pub(super) trait Work {
         context: &mut Context<'_>,
     ) -> Result<Flow, QueryError>;
 
+    /// Whether recorded rows are of no use any more.
+    fn refuses_records(&mut self) -> bool {
+        false
+    }
+
     /// Drops what it keeps beside the recorded rows.
     fn forget(&mut self) {}
 }
@@ -237,6 +242,10 @@ impl Stretches<'_> {
         first: usize,
         context: &mut Context<'_>,
     ) -> Result<(usize, Flow), QueryError> {
+        if work.refuses_records() {
+            self.budget.give_up();
+            return Ok((first, Flow::More));
+        }
         if self.table.records.is_full {
             self.table.make_room(work, context);
         }

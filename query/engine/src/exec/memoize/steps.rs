@@ -246,6 +246,15 @@ impl Work for StepWork<'_, '_> {
         flow
     }
 
+    fn refuses_records(&mut self) -> bool {
+        let aggregation = self
+            .rest
+            .states()
+            .get(self.part.passed)
+            .filter(|_| self.part.partials.is_some());
+        matches!(aggregation, Some(State { kind: Kind::Aggregate(state), .. }) if state.has_spilled())
+    }
+
     fn forget(&mut self) {
         self.part.partials.iter_mut().for_each(|all| all.clear());
     }

@@ -378,6 +378,14 @@ impl Vector {
         }
     }
 
+    /// The value of a row, in a vector that the executor has filled with integers.
+    pub(crate) fn integer_at(&self, row: usize) -> i64 {
+        match self.get(row) {
+            Value::Int(number) => number,
+            _ => 0,
+        }
+    }
+
     /// The node of a row with its view: `Ok(None)` for null, the value itself if it is no node.
     pub(crate) fn node_at(&self, row: usize) -> Result<Option<NodeRef>, Value> {
         match self {

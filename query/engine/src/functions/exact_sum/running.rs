@@ -52,6 +52,28 @@ impl RunningSum {
         }
     }
 
+    /// Adds a number so many times.
+    pub(crate) fn add_times(&mut self, number: f64, times: u64) {
+        let product = number * times as f64;
+        if times < 1 << f64::MANTISSA_DIGITS && product.is_finite() {
+            // What the product has lost by rounding is a float itself.
+            let lost = number.mul_add(times as f64, -product);
+            self.add(product);
+            if lost != 0.0 {
+                self.add(lost);
+            }
+            return;
+        }
+        let mut power = Self::default();
+        power.add(number);
+        for bit in 0..u64::BITS - times.leading_zeros() {
+            if times >> bit & 1 == 1 {
+                self.merge(&power);
+            }
+            power.merge(&power.clone());
+        }
+    }
+
     pub(crate) fn add_all(&mut self, numbers: &[f64]) {
         match numbers.len() < super::BULK_MIN {
             true => numbers.iter().for_each(|number| self.add(*number)),

@@ -26,22 +26,27 @@ pub(crate) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
             Ok(())
         })
     };
+    let [clearing, replanning] = [(); 2].map(|()| Arc::clone(host));
     let mut procedures = vec![
         procedure(
             "db.clearQueryCaches",
-            "Does nothing. A cached plan is kept until the schema changes or a new name is used.",
+            "Forgets the cached plans and past answers of this graph on this member.",
             &[("value", Type::String)],
-            |_, sink| {
-                sink(vec![text(
-                    "Nothing was cleared. A cached plan is kept until the schema changes or a new name is used.",
-                )])
+            move |context, sink| {
+                (clearing.clear_caches)(context.read);
+                sink(vec![text("Query caches successfully cleared.")])
             },
         ),
-        void(
+        with_arguments(
             "db.prepareForReplanning",
-            "Does nothing. A query that is not cached is planned by the current counts.",
+            "Does the same as `db.clearQueryCaches`, because the counts that plans are made by are always the present ones.",
             &[("timeOutSeconds", Type::Integer)],
             0,
+            &[],
+            move |context, _, _| {
+                (replanning.clear_caches)(context.read);
+                Ok(())
+            },
         ),
         void(
             "db.resampleOutdatedIndexes",

@@ -19,7 +19,7 @@ use crate::rules::{Rule, Rules};
 /// With fewer matches expected for each row, they are found as quickly.
 const MATCHES_MIN: f64 = 64.0;
 
-type Names = Vec<Arc<str>>;
+pub(super) type Names = Vec<Arc<str>>;
 
 /// Replaces such steps of a pipeline, and of the patterns that its steps count.
 pub(crate) fn pipeline(Pipeline { steps }: &mut Pipeline, names: &mut Names, rules: &Rules) {
@@ -103,14 +103,19 @@ fn sum_of(Pipeline { steps }: &Pipeline, names: &mut Names) -> Option<Expression
         ..project
     };
     let steps = Vec::from_iter(steps[..at].iter().cloned().chain([project, aggregate]));
-    let sums = SubqueryResult::Collect(Expression::Slot(sum).into());
-    Some(Expression::Index(
-        Expression::Subquery(Pipeline { steps }.into(), sums).into(),
-        Expression::Literal(Value::Int(0)).into(),
-    ))
+    Some(only_value(steps, sum))
 }
 
-fn new_slot(name: &str, names: &mut Names) -> Option<Slot> {
+/// The value that the only row of a subquery has in a slot.
+pub(super) fn only_value(steps: Vec<Step>, slot: Slot) -> Expression {
+    let values = SubqueryResult::Collect(Expression::Slot(slot).into());
+    Expression::Index(
+        Expression::Subquery(Pipeline { steps }.into(), values).into(),
+        Expression::Literal(Value::Int(0)).into(),
+    )
+}
+
+pub(super) fn new_slot(name: &str, names: &mut Names) -> Option<Slot> {
     let slot = Slot(u16::try_from(names.len()).ok()?);
     names.push(name.into());
     Some(slot)
@@ -130,11 +135,36 @@ struct Others<'s> {
 
 /// The matches that do not count for a row.
 #[derive(Clone, Copy)]
-enum LeftOut {
+pub(super) enum LeftOut {
     /// That of a relationship which it has used.
     Used(Slot),
     /// All that lead to a node.
     To(Slot),
+}
+
+impl LeftOut {
+    /// The steps that find these matches of a walk which excludes nothing. Their relationships go into `link`.
+    pub(super) fn operators(self, walk: Walk, link: Slot) -> [Operator; 2] {
+        let find = match self {
+            Self::Used(used) => Operator::Project(vec![(link, Expression::Slot(used))]),
+            Self::To(to) => Operator::Expand {
+                walk: Walk {
+                    to,
+                    into: true,
+                    ..walk.clone()
+                },
+                relationship: Some(link),
+            },
+        };
+        [
+            find,
+            Operator::BindEnds {
+                relationship: link,
+                walk,
+                from_bound: true,
+            },
+        ]
+    }
 }
 
 impl<'s> Others<'s> {
@@ -194,8 +224,10 @@ impl<'s> Others<'s> {
             repeats_from: Vec::new(),
             ..self.walk.clone()
         };
-        let expand = |walk, relationship| Operator::Expand { walk, relationship };
-        let operator = expand(walk.clone(), self.relationship);
+        let operator = Operator::Expand {
+            walk: walk.clone(),
+            relationship: self.relationship,
+        };
         let mut others = self.count_of(
             [Step {
                 operator,
@@ -205,26 +237,9 @@ impl<'s> Others<'s> {
         );
         if let Some(left_out) = self.left_out {
             let link = self.relationship.or_else(|| new_slot("_own", names))?;
-            let find = match left_out {
-                LeftOut::Used(used) => Operator::Project(vec![(link, Expression::Slot(used))]),
-                LeftOut::To(to) => {
-                    let into = true;
-                    expand(
-                        Walk {
-                            to,
-                            into,
-                            ..walk.clone()
-                        },
-                        Some(link),
-                    )
-                }
-            };
-            let bind = Operator::BindEnds {
-                relationship: link,
-                walk,
-                from_bound: true,
-            };
-            let own = [find, bind].map(|operator| self.for_each_row(operator));
+            let own = left_out
+                .operators(walk, link)
+                .map(|operator| self.for_each_row(operator));
             let own = self.count_of(own, self.before.rows_estimated);
             others = Expression::Arithmetic(Arithmetic::Subtract, others.into(), own.into());
         }
@@ -270,7 +285,7 @@ fn are_counted(mut steps: &[Step], from: Slot, found: &[Slot], keeps_all: bool) 
 }
 
 /// The variable of `variable <> node`, also with `NOT … =`, and by `id` or `elementId`.
-fn differing(test: &Expression, node: Slot) -> Option<Slot> {
+pub(super) fn differing(test: &Expression, node: Slot) -> Option<Slot> {
     let (comparison, test) = match test {
         Expression::Not(test) => (Comparison::Equal, &**test),
         test => (Comparison::NotEqual, test),
@@ -290,16 +305,23 @@ fn differing(test: &Expression, node: Slot) -> Option<Slot> {
     }
 }
 
+/// Whether a test fails if a parameter is no list.
+pub(super) fn may_find_no_list(test: &Expression) -> bool {
+    !all_parts(
+        test,
+        &|part| !matches!(part, Expression::In(_, list) if matches!(**list, Expression::Parameter(_))),
+    )
+}
+
 /// Whether a test reads nothing but a match, and cannot fail: it is asked of those that do not count, too.
 fn is_of_match(test: &Expression, found: &[Slot]) -> bool {
-    let may_be_no_list = |part: &Expression| matches!(part, Expression::In(_, list) if matches!(**list, Expression::Parameter(_)));
     is_movable_test(test)
-        && all_parts(test, &|part| !may_be_no_list(part))
+        && !may_find_no_list(test)
         && (expression_reads(test).iter()).all(|slot| found.contains(slot))
 }
 
 /// Where a relationship leads from a node, if one of some steps has found it there.
-fn other_end(relationship: Slot, node: Slot, steps: &[Step]) -> Option<Slot> {
+pub(super) fn other_end(relationship: Slot, node: Slot, steps: &[Step]) -> Option<Slot> {
     let ends = steps.iter().find_map(|step| match &step.operator {
         Operator::Expand {
             walk,
@@ -318,7 +340,7 @@ fn other_end(relationship: Slot, node: Slot, steps: &[Step]) -> Option<Slot> {
 }
 
 /// Whether each row that leaves a step has a node in a slot.
-fn has_node(step: &Step, slot: Slot) -> bool {
+pub(super) fn has_node(step: &Step, slot: Slot) -> bool {
     match &step.operator {
         Operator::ScanNodes { node, .. } | Operator::SeekNodes { node, .. } => *node == slot,
         Operator::ScanRelationships { start, end, .. } => [*start, *end].contains(&slot),

@@ -12,13 +12,61 @@ use crate::rules::{Edition, Rule};
 /// A walk between known nodes begins at the right one if the left one has so many times as many trails.
 const TURNING_GAIN_MIN: f64 = 2.0;
 
+/// Lists are taken to come from main memory if so many rows ask for those of so many nodes, in no order.
+const SCATTERED_ROWS_MIN: f64 = 10_000.0;
+const SCATTERED_NODES_MIN: f64 = 100_000.0;
+
 impl Solver<'_> {
+    fn labels_of(&self, slot: Slot) -> &[LabelToken] {
+        let node = self.graph.nodes.iter().find(|node| node.slot == slot);
+        node.map_or(&[], |node| &node.labels)
+    }
+
+    /// Whether a label with this share of the ends of a part is estimated apart from the usual ends of the type.
+    fn is_rare_end(&self, part: &PatternRelationship, share: f64) -> bool {
+        share < cost::LABEL_KEEPS_MIN
+            && part.length == Length::One
+            && self.setting.schema.edition() >= Edition::Clauses
+    }
+
+    /// Among how many nodes a bound node is that a part of the pattern leads to.
+    fn candidates_for(&self, part: &PatternRelationship, to: Slot) -> f64 {
+        let schema = self.setting.schema;
+        let mut labels = self
+            .labels_of(to)
+            .iter()
+            .filter(|_| schema.edition() >= Edition::Clauses);
+        match labels.find(|label| self.is_rare_end(part, self.end_keeps(part, to, label))) {
+            Some(label) => {
+                cost::nodes_with(schema, label).max(1.0) / self.label_keeps(part, to, label)
+            }
+            None => cost::end_nodes(schema, &part.types, starts_at(part, to)),
+        }
+    }
+
+    /// What it costs to wait for the lists of the nodes in a slot.
+    fn fetch_cost(&self, part: &PatternRelationship, from: Slot) -> f64 {
+        let schema = self.setting.schema;
+        let is_scattered = schema.edition() >= Edition::Clauses
+            && self.rows >= SCATTERED_ROWS_MIN
+            && !self.ordered.contains(&from)
+            && self
+                .labels_of(from)
+                .iter()
+                .all(|label| cost::nodes_with(schema, label) >= SCATTERED_NODES_MIN)
+            && cost::end_nodes(schema, &part.types, starts_at(part, from)) >= SCATTERED_NODES_MIN;
+        if is_scattered {
+            self.rows * cost::SCATTERED_COST
+        } else {
+            0.0
+        }
+    }
+
     /// How many rows one row becomes when it walks a part of the pattern from a node to one not yet bound. The nodes
     /// with a label may have more relationships of a type than others.
     fn fan_out(&self, part: &PatternRelationship, from: Slot) -> f64 {
         let schema = self.setting.schema;
-        let node = self.graph.nodes.iter().find(|node| node.slot == from);
-        let labels = node.map_or(&[][..], |node| &node.labels);
+        let labels = self.labels_of(from);
         if part.length != Length::One || labels.is_empty() {
             return match &part.program {
                 Some(program) => cost::program_fan_out(program, schema, from != part.left),
@@ -44,7 +92,13 @@ impl Solver<'_> {
         slot: Slot,
         label: &LabelToken,
     ) -> f64 {
-        let keeps = self.end_keeps(part, slot, label);
+        let mut keeps = self.end_keeps(part, slot, label);
+        if self.is_rare_end(part, keeps) {
+            // The relationships with a rare label at one end are taken to be those with a rare label at the other.
+            let others = self.labels_of(other_end(part, slot)).iter();
+            let shares = others.map(|label| self.end_keeps(part, other_end(part, slot), label));
+            keeps = (keeps / shares.fold(1.0, f64::min).max(f64::MIN_POSITIVE)).min(1.0);
+        }
         match self.setting.schema.edition() >= Edition::Orders {
             true => keeps.max(cost::LABEL_KEEPS_MIN),
             false => keeps,
@@ -85,12 +139,7 @@ impl Solver<'_> {
 
     /// The rows a walk touches plus those it leaves.
     pub(super) fn walk_cost(&self, part: &PatternRelationship, to: Slot) -> f64 {
-        let from = if to == part.left {
-            part.right
-        } else {
-            part.left
-        };
-        let touched = self.rows * self.fan_out(part, from);
+        let touched = self.rows * self.fan_out(part, other_end(part, to));
         touched + touched * self.keeps_after(part, to)
     }
 
@@ -138,16 +187,11 @@ impl Solver<'_> {
             self.cost += self.rows;
             return;
         }
-        let schema = self.setting.schema;
         let fan_out = self.fan_out(part, from);
+        self.cost += self.fetch_cost(part, from);
         if into {
             self.cost += self.rows * self.search_cost(part, from);
-            let to = if from == part.left {
-                part.right
-            } else {
-                part.left
-            };
-            let others = cost::end_nodes(schema, &part.types, starts_at(part, to));
+            let others = self.candidates_for(part, other_end(part, from));
             self.rows *= (fan_out / others).min(fan_out);
         } else {
             self.rows *= fan_out;
@@ -160,4 +204,12 @@ impl Solver<'_> {
 fn starts_at(part: &PatternRelationship, node: Slot) -> Option<bool> {
     let direction = part.direction?;
     Some((direction == Direction::Outgoing) == (node == part.left))
+}
+
+fn other_end(part: &PatternRelationship, node: Slot) -> Slot {
+    if node == part.left {
+        part.right
+    } else {
+        part.left
+    }
 }

@@ -231,7 +231,15 @@ impl<'a> Solver<'a> {
                 .iter()
                 .any(|part| part.left == node.slot || part.right == node.slot);
             if !node.labels.is_empty() {
+                let rows = self.rows;
                 self.demand_labels(node.slot, node.labels.clone(), None);
+                // A later clause usually repeats the labels that the node is known to have.
+                if self.setting.schema.edition() >= Edition::Clauses {
+                    self.rows = rows;
+                    if let Some(filter) = self.steps.last_mut() {
+                        filter.rows_estimated = rows;
+                    }
+                }
             } else if !is_walked {
                 self.push(Operator::Filter(Expression::IsNotNull(Box::new(
                     Expression::Slot(node.slot),

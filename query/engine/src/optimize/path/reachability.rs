@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use crate::base::determinism::Repeats;
 use crate::functions::Aggregator;
 use crate::plan::expression::{Expression, Slot, SubqueryResult};
 use crate::plan::operator::{AggregateCall, Operator, Pipeline, Step, Walk};
 use crate::plan::purity::{draws, is_volatile};
 use crate::plan::slots::{SlotSet, Uses, expression_reads};
 use crate::plan::visit::each_pipeline;
-use crate::plan::{Plan, visit};
+use crate::plan::{Plan, determinism, visit};
 use crate::rules::{Edition, Rule, Rules};
 
 /// A walk to a known end is enumerated if its least and its greatest length are closer than this.
@@ -19,7 +20,10 @@ pub(crate) fn mark(plan: &mut Plan, rules: &Rules) {
     each_pipeline(&mut plan.pipeline, &mut |pipeline| {
         ends_only(pipeline, false, rules)
     });
-    exists_ends_only(&mut plan.pipeline, rules);
+    match rules.edition >= Edition::Clauses {
+        true => subqueries_ends_only(&mut plan.pipeline, rules),
+        false => exists_ends_only(&mut plan.pipeline, rules),
+    }
     if rules.edition >= Edition::Ends {
         each_pipeline(&mut plan.pipeline, &mut |pipeline| {
             least_lengths(pipeline, None, rules);
@@ -32,26 +36,54 @@ pub(crate) fn mark(plan: &mut Plan, rules: &Rules) {
 /// steps that treat equal rows alike, and nothing reads the relationships.
 fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, rules: &Rules) {
     for step in pipeline.steps.iter_mut().rev() {
-        if let Operator::Optional { inner, .. } | Operator::Apply { inner, .. } = &mut step.operator
-            && drops_duplicates
-            && rules.edition >= Edition::Seeks
-        {
-            ends_only(inner, true, rules);
-        }
         if drops_duplicates {
-            mark_walk(&mut step.operator, rules, |_| false);
+            match &mut step.operator {
+                Operator::Optional { inner, .. } | Operator::Apply { inner, .. }
+                    if rules.edition >= Edition::Seeks =>
+                {
+                    ends_only(inner, true, rules);
+                }
+                Operator::Union(branches) | Operator::Fork(branches)
+                    if rules.edition >= Edition::Clauses =>
+                {
+                    for branch in branches {
+                        ends_only(branch, true, rules);
+                    }
+                }
+                operator => mark_walk(operator, rules, |_| false),
+            }
         }
         drops_duplicates = match &step.operator {
             Operator::Distinct { .. } => true,
             Operator::Aggregate {
                 keys, aggregates, ..
             } => !any_draws(keys) && aggregates.iter().all(ignores_duplicates),
+            Operator::Apply { .. } | Operator::Union(_) | Operator::ShortestPath { .. } => {
+                drops_duplicates
+                    && rules.edition >= Edition::Clauses
+                    && determinism::of_step(step) != Repeats::Never
+            }
             operator => drops_duplicates && treats_rows_alike(operator),
         };
     }
 }
 
-/// The pipeline of an EXISTS needs each end only once.
+/// The subquery of an `EXISTS`, and one whose list is searched with `IN`, need each end only once.
+fn subqueries_ends_only(pipeline: &mut Pipeline, rules: &Rules) {
+    visit::all_expressions(pipeline, &mut |expression| match expression {
+        Expression::Subquery(inner, SubqueryResult::Exists) => ends_only(inner, true, rules),
+        Expression::In(_, list) => {
+            if let Expression::Subquery(inner, SubqueryResult::Collect(item)) = &mut **list
+                && !draws(item)
+            {
+                ends_only(inner, true, rules);
+            }
+        }
+        _ => {}
+    });
+}
+
+/// The same before [`Edition::Clauses`]: for an `EXISTS` alone, and not within its nested pipelines.
 fn exists_ends_only(pipeline: &mut Pipeline, rules: &Rules) {
     visit::all_expressions(pipeline, &mut |expression| {
         if let Expression::Subquery(inner, SubqueryResult::Exists) = expression {

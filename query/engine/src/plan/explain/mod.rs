@@ -160,6 +160,11 @@ impl Table<'_> {
                 self.pipeline(inner, depth + 1);
             }
             Operator::InTransactions(call) => self.pipeline(&call.inner, depth + 1),
+            Operator::CountMatches(count) => {
+                count
+                    .parts()
+                    .for_each(|part| self.pipeline(&part.pipeline, depth + 1));
+            }
             Operator::Merge { find, .. } => self.pipeline(find, depth + 1),
             Operator::Foreach { body, .. } => self.pipeline(body, depth + 1),
             Operator::Union(branches) | Operator::Fork(branches) => {
@@ -289,6 +294,23 @@ impl Table<'_> {
                     "Degree"
                 },
                 self.degree(walk, labels, used, *slot),
+            ),
+            Operator::CountMatches(count) => (
+                if count.is_optional {
+                    "OptionalCountMatches"
+                } else {
+                    "CountMatches"
+                },
+                format!(
+                    "from ({}){} AS {}",
+                    texts.slot(count.from),
+                    if count.left_out.is_some() {
+                        ", less the second branch,"
+                    } else {
+                        ""
+                    },
+                    texts.slot(count.slot)
+                ),
             ),
             Operator::Expand { walk, relationship } => {
                 let name = if walk.into { "ExpandInto" } else { "Expand" };

@@ -3,3 +3,4 @@
 mod count_subtraction;
 mod groups;
 mod unique_key;
+mod weights;

@@ -2,6 +2,7 @@
 
 mod anti_join;
 mod chains;
+mod cycles;
 mod end_labels;
 mod hubs;
 mod joins;

@@ -1,7 +1,7 @@
 //! OPTIONAL MATCH clauses that multiply their rows, and those that add to the first rows of an order.
 
 use rand::prelude::*;
-use retrograph_engine::{Edition, RunOptions};
+use retrograph_engine::{Edition, Rule, RunOptions};
 
 use crate::shortcuts::Runner;
 
@@ -60,6 +60,10 @@ fn clauses(random: &mut SmallRng) -> (String, Vec<String>) {
 #[test]
 fn aggregates_and_pages_are_those_of_all_rows() {
     let (runner, mut random) = (graph(), SmallRng::seed_from_u64(1));
+    // Both spellings are to start at the same node, so that their rows have the same order.
+    runner
+        .engine
+        .disable_rules([Rule::MatchMerging].into_iter().collect());
     let mut spared = 0;
     for _ in 0..400 {
         let (clauses, names) = clauses(&mut random);

@@ -1,6 +1,7 @@
 //! Trails between two bound nodes.
 
 use rand::prelude::*;
+use retrograph_engine::{Edition, Rule};
 use retrograph_graph::Reads;
 
 use crate::shortcuts::Runner;
@@ -167,7 +168,7 @@ fn trails_to_filtered_ends_are_those_of_all_that_pass() {
             ("9 / (b.i - 199) = -3", false),
         ] {
             let [guided, all] = ["", "OR a IS NULL"].map(|hidden| {
-                runner.search(&format!("MATCH (a:N WHERE a.i < 6) MATCH (a){walk}(b) WHERE {filter} {hidden} RETURN b.i, id(r[0]), size(r)"))
+                runner.search(&format!("MATCH (a:N WHERE a.i < 6) WITH a SKIP 0 MATCH (a){walk}(b) WHERE {filter} {hidden} RETURN b.i, id(r[0]), size(r)"))
             });
             assert_eq!(guided.0, all.0, "{walk} {filter}");
             assert_eq!(
@@ -425,4 +426,36 @@ fn trails_that_share_their_beginning_each_have_all_of_it() {
             );
         }
     }
+}
+
+#[test]
+fn any_consumer_that_ignores_duplicates_needs_each_end_once() {
+    let (runner, walk) = (graph(), "MATCH (a:N {i: 3})-[:R*1..5]-(b)");
+    for text in [
+        format!("{walk} RETURN b.i AS i UNION RETURN -1 AS i"),
+        format!("CALL () {{ {walk} RETURN b.i AS i UNION RETURN -1 AS i }} RETURN count(i)"),
+        format!(
+            "CALL () {{ {walk} RETURN b.i AS i UNION ALL RETURN -1 AS i }} RETURN count(DISTINCT i)"
+        ),
+        format!(
+            "{walk} MATCH (b)-[:S]->(t) CALL (t) {{ RETURN t.i % 7 AS k }} RETURN count(DISTINCT k)"
+        ),
+        format!(
+            "RETURN EXISTS {{ CALL () {{ {walk} RETURN b }} WITH b WHERE b.i + 0 < 0 RETURN b }}"
+        ),
+        format!("RETURN -1 IN COLLECT {{ {walk} RETURN b.i }}"),
+    ] {
+        let ((mut rows, most), (mut plain, trails)) = (
+            runner.profile(&text),
+            runner.profile_without(&[Rule::Reachability], &text),
+        );
+        for rows in [&mut rows, &mut plain] {
+            rows.sort_by_key(|row| format!("{row:?}"));
+        }
+        assert_eq!(rows, plain, "{text}");
+        assert!(most * 5 < trails, "{text}: {most} of {trails}");
+    }
+    let union =
+        format!("CALL () {{ {walk} RETURN b.i AS i UNION RETURN -1 AS i }} RETURN i LIMIT 1000");
+    assert!(runner.most_rows_by(Edition::Pushdown, &union) > 5 * runner.profile(&union).1);
 }

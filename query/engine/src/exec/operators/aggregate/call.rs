@@ -1,5 +1,7 @@
 //! One aggregating call of an aggregation: its arguments, and which of them its accumulators are given.
 
+use std::borrow::Cow;
+
 use retrograph_graph::IntegerSum;
 use retrograph_graph::value::{NodeRef, Value};
 use smallvec::SmallVec;
@@ -15,16 +17,24 @@ use crate::exec::context::Context;
 use crate::exec::expressions::{cannot_fail, eval, eval_on};
 use crate::exec::growing_vector::{Column, batches};
 use crate::exec::hash::key_table::KeyTable;
+use crate::exec::pipeline::Flow;
+use crate::exec::spill::Part;
+use crate::exec::spill::overflow::Overflow;
 use crate::exec::vector::Vector;
 use crate::functions::Aggregator;
-use crate::plan::Expression;
 use crate::plan::operator::AggregateCall;
+use crate::plan::{Expression, Slot};
 
 /// One aggregate of all groups.
 pub(super) struct Aggregate {
     pub(super) accumulators: Accumulators,
     seen: Seen,
+    /// Once the distinct values take too much memory: the rows with other values, in the slots [`SPILLED`].
+    overflow: Option<Box<Overflow>>,
 }
+
+/// The argument, the second argument and the group of a spilled row.
+const SPILLED: [Slot; 3] = [Slot(0), Slot(1), Slot(2)];
 
 /// The arguments so far.
 enum Seen {
@@ -42,6 +52,7 @@ impl Aggregate {
     pub(super) fn new(call: &AggregateCall, has_keys: bool) -> Self {
         Self {
             accumulators: Accumulators::new(call.aggregator),
+            overflow: None,
             seen: match call.aggregator {
                 _ if !call.distinct => Seen::Ignored,
                 Aggregator::Count if !has_keys => Seen::Counted(Counted::default()),
@@ -53,6 +64,7 @@ impl Aggregate {
 
     pub(super) fn clear(&mut self) {
         self.accumulators.resize(0);
+        self.overflow = None;
         match &mut self.seen {
             Seen::Ignored => {}
             Seen::Counted(counted) => counted.clear(),
@@ -122,12 +134,77 @@ impl Aggregate {
             .get(1)
             .map(|second| eval(second, batch, context))
             .transpose()?;
+        if let (Some(overflow), Seen::Keys(keys)) = (&mut self.overflow, &self.seen) {
+            let mut rows = Batch::of_rows(batch.rows);
+            let columns = [
+                Some(argument.into_owned()),
+                second.map(Cow::into_owned),
+                groups.map(group_column),
+            ];
+            let key = Vec::from_iter(columns.iter().flatten());
+            let unknown = keys.unknown(&key, batch.rows);
+            SPILLED
+                .into_iter()
+                .zip(columns)
+                .for_each(|(slot, column)| rows.set(slot, column.unwrap_or_default()));
+            return overflow.push(rows, &unknown, context).map(|()| 0);
+        }
         self.add(Rows {
             count: batch.rows,
             argument: &argument,
             second: second.as_deref(),
             groups,
         })
+    }
+
+    pub(super) const fn has_spilled(&self) -> bool {
+        self.overflow.is_some()
+    }
+
+    /// Remembers no more distinct values if those so far take too much.
+    #[inline]
+    pub(super) fn spill_if_large(
+        &mut self,
+        call: &AggregateCall,
+        has_groups: bool,
+        context: &mut Context<'_>,
+    ) {
+        if let (None, Seen::Keys(keys)) = (&self.overflow, &self.seen)
+            && context.should_spill(keys.bytes(), 0)
+        {
+            let are_used = [true, call.arguments.len() > 1, has_groups];
+            let slots = SPILLED
+                .into_iter()
+                .zip(are_used)
+                .filter_map(|(slot, is_used)| is_used.then_some(slot));
+            self.overflow = Overflow::open("Aggregate", slots.collect(), keys.bytes(), context);
+        }
+    }
+
+    /// Takes the distinct values among those that were spilled. Returns the bytes that it has been charged for them.
+    pub(super) fn add_spilled(&mut self, context: &mut Context<'_>) -> Result<usize, QueryError> {
+        let (Some(overflow), Seen::Keys(keys)) = (self.overflow.take(), &mut self.seen) else {
+            return Ok(0);
+        };
+        keys.clear();
+        let mut charged = 0;
+        overflow.drain_distinct(context, &mut |Part { rows, .. }, context| {
+            let [argument, second, groups] =
+                SPILLED.map(|slot| Some(rows.column(slot)).filter(|it| !it.is_absent()));
+            let group = |groups: &Vector, row| groups.integer_at(row) as u32;
+            let groups =
+                groups.map(|groups| Vec::from_iter((0..rows.rows).map(|row| group(groups, row))));
+            let argument = argument.unwrap_or(&Vector::Absent);
+            let grown = self.accumulators.add(Rows {
+                count: rows.rows,
+                argument,
+                second,
+                groups: groups.as_deref(),
+            })?;
+            charged += grown;
+            context.charge("Aggregate", grown).map(|()| Flow::More)
+        })?;
+        Ok(charged)
     }
 
     /// Takes so many rows of the only group, and the next of some sums if it adds up.
@@ -151,9 +228,7 @@ impl Aggregate {
         let Seen::Keys(keys) = &mut self.seen else {
             return self.accumulators.add(rows);
         };
-        let groups = rows
-            .groups
-            .map(|groups| Vector::ints(groups.iter().map(|group| (*group).into()).collect()));
+        let groups = rows.groups.map(group_column);
         let columns: SmallVec<[&Vector; 3]> = [rows.argument]
             .into_iter()
             .chain(rows.second)
@@ -255,6 +330,10 @@ impl Aggregate {
         }
         self.accumulators.finish()
     }
+}
+
+fn group_column(groups: &[u32]) -> Vector {
+    Vector::ints(groups.iter().map(|group| (*group).into()).collect())
 }
 
 /// The groups of some rows, if there are keys.

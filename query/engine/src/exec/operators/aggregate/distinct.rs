@@ -10,6 +10,8 @@ use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::hash::id_set::IdSet;
 use crate::exec::hash::key_table::KeyTable;
+use crate::exec::pipeline::Rest;
+use crate::exec::spill::overflow::Overflow;
 use crate::exec::vector::{NULL_ID, Vector, are_short_texts};
 use crate::plan::Slot;
 
@@ -21,6 +23,8 @@ pub(crate) struct DistinctState {
     charged: usize,
     /// Where the rows come node by node: that of the last.
     last_node: Option<NodeId>,
+    /// Once the keys take too much memory: the rows whose keys are not among them.
+    overflow: Option<Box<Overflow>>,
 }
 
 impl DistinctState {
@@ -29,9 +33,10 @@ impl DistinctState {
         self.nodes.clear();
         self.keys = KeyTable::default();
         self.charged = 0;
+        self.overflow = None;
     }
 
-    /// The rows that are equivalent to none before; `None` if all are.
+    /// The rows that are equivalent to none before, and go on now; `None` if all do.
     pub(crate) fn fresh(
         &mut self,
         slots: &[Slot],
@@ -43,6 +48,17 @@ impl DistinctState {
         }
         let columns: SmallVec<[&Vector; 8]> =
             slots.iter().map(|slot| batch.column(*slot)).collect();
+        if self.overflow.is_none() && context.should_spill(self.keys.bytes(), self.charged) {
+            self.overflow = Overflow::open("Distinct", slots.to_vec(), self.charged, context);
+        }
+        if let Some(overflow) = &mut self.overflow {
+            let mut unknown = self.keys.unknown(&columns, batch.rows);
+            if let [column] = columns[..] {
+                unknown.retain(|row| !matches!(*column.value(*row as usize), Value::Node(node) if self.nodes.contains(node.id.0)));
+            }
+            overflow.push(batch.clone(), &unknown, context)?;
+            return Ok(Some(Vec::new()));
+        }
         let rows = 0..batch.rows as u32;
         let mut kept = Vec::with_capacity(batch.rows);
         match columns[..] {
@@ -78,19 +94,36 @@ impl DistinctState {
     ) -> Result<(), QueryError> {
         let runs = Runs::of(batch, by);
         let before = std::mem::replace(&mut self.last_node, runs.last_node());
-        if before != self.last_node && self.charged >= HELD_BYTES_MAX {
-            self.finish(context);
-            self.fresh(
+        if before != self.last_node && self.charged >= HELD_BYTES_MAX && self.overflow.is_none() {
+            self.forget(context);
+            // These rows have gone on already, so they must not be spilled.
+            let spill = context.spill.take();
+            let seen = self.fresh(
                 slots,
                 &batch.part(runs.last_start()..batch.rows, slots),
                 context,
-            )?;
+            );
+            context.spill = spill;
+            seen?;
         }
         Ok(())
     }
 
-    /// Gives the memory back.
-    pub(crate) fn finish(&mut self, context: &mut Context<'_>) {
+    /// Gives the memory back, and pushes on the distinct rows among those that were spilled.
+    pub(crate) fn finish(
+        &mut self,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<(), QueryError> {
+        let overflow = self.overflow.take();
+        self.forget(context);
+        if let Some(overflow) = overflow {
+            overflow.drain_distinct(context, &mut |part, context| rest.push(context, part.rows))?;
+        }
+        Ok(())
+    }
+
+    fn forget(&mut self, context: &mut Context<'_>) {
         context.release(self.charged);
         self.begin();
     }

@@ -2,7 +2,8 @@
 //!
 //! Rows are numbered by group first; then each aggregate takes its argument's vector. Without keys
 //! there is one group, which takes whole vectors at once, and counts of distinct nodes are sets of
-//! bits. Groups leave in the order in which they first appeared: at the end, or [in between](streaming).
+//! bits. Groups leave in the order in which they first appeared: at the end, or [in between](streaming). Groups that exceed the memory
+//! go [to disk](spilled).
 
 mod accumulators;
 mod call;
@@ -17,6 +18,7 @@ mod ordered_runs;
 mod partials;
 pub(crate) mod per_row;
 mod rows;
+mod spilled;
 mod streaming;
 mod sums;
 
@@ -55,11 +57,19 @@ pub(crate) struct AggregateState {
     pub(crate) holds_all: bool,
     /// They are here while it is given rows that stand for several.
     pub(crate) partials: Option<Box<Partials>>,
+    /// Whether it holds all groups until its input ends, and whether that input is a partition of another aggregation.
+    is_blocking: bool,
+    is_partition: bool,
+    spilled: Option<Box<spilled::Spilled>>,
 }
 
 impl AggregateState {
-    /// An empty state.
-    pub(crate) fn new(keys: &[(Slot, Expression)], aggregates: &[AggregateCall]) -> Self {
+    /// An empty state. One that is not blocking holds few groups at a time, and never spills.
+    pub(crate) fn new(
+        keys: &[(Slot, Expression)],
+        aggregates: &[AggregateCall],
+        is_blocking: bool,
+    ) -> Self {
         Self {
             groups: Groups::new(keys.len()),
             of_nodes: NodeGroups::default(),
@@ -73,7 +83,14 @@ impl AggregateState {
             last_node: None,
             holds_all: false,
             partials: None,
+            is_blocking,
+            is_partition: false,
+            spilled: None,
         }
+    }
+
+    const fn may_spill(&self) -> bool {
+        self.is_blocking && self.partials.is_none()
     }
 
     /// Empties the state for a pipeline that begins with a row.
@@ -87,6 +104,7 @@ impl AggregateState {
 
     fn clear(&mut self) {
         self.rows = 0;
+        self.spilled = None;
         self.groups.clear();
         self.of_nodes = NodeGroups::default();
         self.aggregates.iter_mut().for_each(Aggregate::clear);
@@ -100,6 +118,10 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
+        self.spill_if_large(keys.len(), calls, context);
+        if self.spilled.is_some() {
+            return self.push_by_values(keys, calls, batch, context);
+        }
         match (self.of_nodes).of_rows(keys, &mut self.groups, batch, context)? {
             Some(numbers) => self.add(calls, Some(&numbers), batch, context),
             None => self.push_by_values(keys, calls, batch, context),
@@ -114,6 +136,12 @@ impl AggregateState {
         batch: &Batch,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
+        self.spill_if_large(keys.len(), calls, context);
+        if let Some(mut spilled) = self.spilled.take() {
+            let pushed = self.push_spilling(&mut spilled, (keys, calls), batch, context);
+            self.spilled = Some(spilled);
+            return pushed;
+        }
         let vectors = keys
             .iter()
             .map(|(_, key)| eval(key, batch, context))
@@ -146,6 +174,7 @@ impl AggregateState {
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         self.rows += batch.rows;
+        let may_spill = self.may_spill();
         for (at, (aggregate, call)) in self.aggregates.iter_mut().zip(calls).enumerate() {
             aggregate.accumulators.resize(self.groups.count());
             if let Some(partials) = &self.partials
@@ -153,6 +182,9 @@ impl AggregateState {
                 && partials.merge_into(own, numbers, batch, context)?
             {
                 continue;
+            }
+            if may_spill {
+                aggregate.spill_if_large(call, numbers.is_some(), context);
             }
             let grown = aggregate.push(call, numbers, batch, context)?;
             if grown > 0 {
@@ -220,8 +252,17 @@ impl AggregateState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
+        for aggregate in &mut self.aggregates {
+            self.charged += aggregate.add_spilled(context)?;
+        }
+        let spilled = self.spilled.take();
         let groups = self.take_groups(keys, calls, live)?;
-        self.push_groups(groups, live, context, rest)
+        match (self.push_groups(groups, live, context, rest)?, spilled) {
+            (Flow::More, Some(spilled)) => {
+                self.finish_spilled(*spilled, (keys, calls, live), context, rest)
+            }
+            (flow, _) => Ok(flow),
+        }
     }
 
     /// Takes out a row for each group.
@@ -278,7 +319,7 @@ mod tests {
     #[test]
     fn groups_are_mostly_new_where_more_than_seven_of_eight_rows_bring_one() {
         for (rows, groups, expected) in [(0, 1, None), (80, 70, None), (80, 71, Some(71))] {
-            let mut state = AggregateState::new(&[(Slot(0), Expression::Slot(Slot(1)))], &[]);
+            let mut state = AggregateState::new(&[(Slot(0), Expression::Slot(Slot(1)))], &[], true);
             let keys = Vector::ints((0..rows).map(|row| row % groups).collect());
             state.rows = rows as usize;
             state.groups.of_rows(&[keys], state.rows);

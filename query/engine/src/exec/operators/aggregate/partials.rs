@@ -43,6 +43,8 @@ impl Role {
     fn of(call: &AggregateCall, reads_match: bool) -> Option<Self> {
         Some(match call.aggregator {
             Aggregator::Any => Self::First,
+            // Its rows have weights.
+            Aggregator::Sum | Aggregator::Avg if call.arguments.len() > 1 => return None,
             Aggregator::Min | Aggregator::Max if reads_match && !call.distinct => Self::Merged,
             aggregator if aggregator == Aggregator::First || ignores_duplicates(call) => {
                 match reads_match {

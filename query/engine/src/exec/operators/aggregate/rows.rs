@@ -9,7 +9,7 @@ use crate::exec::vector::{Nulls, Vector, is_null_at};
 pub(super) struct Rows<'r> {
     pub(super) count: usize,
     pub(super) argument: &'r Vector,
-    /// That of a percentile.
+    /// The fraction of a percentile, or the weight of a row of a sum.
     pub(super) second: Option<&'r Vector>,
     /// None where there is only one.
     pub(super) groups: Option<&'r [u32]>,

@@ -88,6 +88,9 @@ impl Sums {
     }
 
     pub(super) fn add(&mut self, rows: Rows<'_>) -> Result<(), QueryError> {
+        if let Some(weights) = rows.second {
+            return self.add_weighted(rows, weights);
+        }
         let counts = &mut self.counts[..];
         match (rows.argument, rows.groups) {
             (Vector::Int { values, nulls }, None) => {
@@ -119,6 +122,47 @@ impl Sums {
             (argument, _) => rows
                 .known()
                 .try_for_each(|(row, group)| self.add_value(group, &argument.value(row)))?,
+        }
+        Ok(())
+    }
+
+    /// Adds the argument of each row as often as its weight says. The counts stay below 2⁶³, so the sums of integers fit.
+    fn add_weighted(&mut self, rows: Rows<'_>, weights: &Vector) -> Result<(), QueryError> {
+        let name = self.name();
+        let too_many = || overflow(format!("{name}()"));
+        if let (
+            Vector::Int { values, .. },
+            Vector::Int {
+                values: weights, ..
+            },
+        ) = (rows.argument, weights)
+        {
+            let sums = for_all(&mut self.integers, &self.counts);
+            for (row, group) in rows.known() {
+                let count = self.counts[group].cast_signed().checked_add(weights[row]);
+                self.counts[group] = count.ok_or_else(too_many)?.cast_unsigned();
+                sums[group] += i128::from(values[row]) * i128::from(weights[row]);
+            }
+            return Ok(());
+        }
+        for (row, group) in rows.known() {
+            let weight = weights.integer_at(row);
+            match &*rows.argument.value(row) {
+                Value::Int(number) => {
+                    for_all(&mut self.integers, &self.counts)[group] +=
+                        i128::from(*number) * i128::from(weight);
+                }
+                Value::Float(number) => for_all(&mut self.floats, &self.counts)[group]
+                    .add_times(*number, weight.cast_unsigned()),
+                Value::Duration(duration) => {
+                    let sum = &mut for_all(&mut self.durations, &self.counts)[group];
+                    *sum = sum.with_times(duration, weight).ok_or_else(too_many)?;
+                    continue;
+                }
+                other => return Err(wrong_type(name, "numbers or durations", other)),
+            }
+            let count = self.counts[group].cast_signed().checked_add(weight);
+            self.counts[group] = count.ok_or_else(too_many)?.cast_unsigned();
         }
         Ok(())
     }
@@ -229,6 +273,18 @@ impl DurationSum {
             nanoseconds: i128::from(duration.seconds) * NANOSECONDS_PER_SECOND
                 + i128::from(duration.nanoseconds),
         }
+    }
+
+    /// This sum and so many times a duration, unless that is too much.
+    fn with_times(self, duration: &Duration, times: i64) -> Option<Self> {
+        let one = Self::of(duration);
+        let sum = |own: i128, more: i128| more.checked_mul(times.into())?.checked_add(own);
+        Some(Self {
+            count: self.count.checked_add_signed(times)?,
+            months: sum(self.months, one.months)?,
+            days: sum(self.days, one.days)?,
+            nanoseconds: sum(self.nanoseconds, one.nanoseconds)?,
+        })
     }
 
     const fn add(&mut self, other: &Self) {

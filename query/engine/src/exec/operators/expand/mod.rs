@@ -5,9 +5,12 @@
 //! a value of theirs are [joined](super::join::hubs).
 
 pub(crate) mod bound_relationships;
+pub(crate) mod count_matches;
 pub(crate) mod degree;
 mod end_labels;
+pub(crate) mod intersection;
 pub(crate) mod list_heads;
+mod sorted_lists;
 pub(crate) mod type_narrowing;
 
 use std::borrow::Cow;

@@ -2,7 +2,8 @@
 //!
 //! Such a scan runs as usual until it has cost as much as a table of its nodes by their values would. From then on a row gets
 //! the nodes that the table has for it, in the order of their ids. The filters behind the scan still judge them, so plan,
-//! rows and errors are those of the scan. Where a value cannot be computed, or the table has no room, the scan goes on.
+//! rows and errors are those of the scan. Where a value cannot be computed, the scan goes on. A table that has no room in memory is
+//! [spilled](crate::exec::spill::table).
 //!
 //! Nodes that the transaction writes meanwhile are added with their new values, so MERGE is served too.
 
@@ -12,7 +13,7 @@ use retrograph_graph::ids::{LabelId, NodeId};
 use retrograph_graph::{NodeWatch, ScanCursor};
 
 use super::conditions::{Conditions, Hashes};
-use super::{ROW_TICKS, in_halves, matches};
+use super::{ROW_TICKS, in_halves, matches, merged};
 use crate::base::error::QueryError;
 use crate::exec::batch::{BATCH_ROWS_MAX, Batch};
 use crate::exec::caches::address;
@@ -20,6 +21,7 @@ use crate::exec::context::Context;
 use crate::exec::operators::scan::node_filters::batch_of;
 use crate::exec::operators::scan::{NodeScan, node_expander};
 use crate::exec::pipeline::{Flow, Rest};
+use crate::exec::spill::table::{SpilledTable, TableWriter};
 use crate::functions::internal::HAS_LABELS;
 use crate::plan::slots::SlotSet;
 use crate::plan::{Expression, Operator, Slot, Step};
@@ -43,6 +45,8 @@ pub(crate) struct NodeJoin {
 struct Table {
     /// Each with the hashes of its keys.
     nodes: BTreeSet<(u64, NodeId)>,
+    /// The others, if memory was short when it was built.
+    spilled: Option<SpilledTable>,
     watch: NodeWatch,
     /// Whether some may be gone, or without the label.
     has_changed: bool,
@@ -82,11 +86,9 @@ fn draw_rows(
     let Some(own) = join else {
         return scan.draw(batch, context, rest);
     };
-    let is_small = (own.table.as_ref()).is_some_and(|table| table.nodes.len() < SMALL_HASHES);
+    let is_small = (own.table.as_ref()).is_some_and(|table| table.len() < SMALL_HASHES);
     if let Some(table) = &own.table
-        && let Some(hashes) = own
-            .conditions
-            .row_hashes(table.nodes.len(), batch, context)?
+        && let Some(hashes) = own.conditions.row_hashes(table.len(), batch, context)?
     {
         context.rules.note(Rule::NodeHashJoin);
         return table.draw(&hashes, scan, batch, context, rest);
@@ -172,20 +174,43 @@ impl NodeJoin {
         scan: &NodeScan<'_>,
         context: &mut Context<'_>,
     ) -> Result<bool, QueryError> {
-        let (mut cursor, mut all) = (ScanCursor::default(), Vec::new());
+        let (mut cursor, mut all, mut writer) = (ScanCursor::default(), Vec::new(), None);
         while !cursor.is_done() {
             let (read, mut nodes) = (context.read(), Vec::new());
             match scan.label {
                 Some(label) => read.scan_label(label, &mut cursor, BATCH_ROWS_MAX, &mut nodes)?,
                 None => read.scan_nodes(&mut cursor, BATCH_ROWS_MAX, &mut nodes)?,
             }
-            match self.conditions.entries(scan.node, nodes, context)? {
-                Some(entries) if self.charge(entries.len(), context) => all.extend(entries),
-                _ => return Ok(false),
+            let Some(entries) = self.conditions.entries(scan.node, nodes, context)? else {
+                return Ok(false);
+            };
+            if writer.is_none()
+                && (context.rules.settings.stress.spills_early
+                    || !self.charge(entries.len(), context))
+            {
+                writer = TableWriter::open(self.charged, context);
+                if writer.is_none() {
+                    return Ok(false);
+                }
+                context.resize_memo(&mut self.charged, 0);
             }
+            all.extend(entries);
+            if let Some(writer) = &mut writer {
+                let entries = std::mem::take(&mut all)
+                    .into_iter()
+                    .map(|(hash, node)| (hash, node.0));
+                writer.push(Batch::of_rows(entries.len()), entries, context)?;
+            }
+        }
+        let spilled = writer.map(|writer| writer.finish(context)).transpose()?;
+        if let Some(spilled) = &spilled
+            && !context.resize_memo(&mut self.charged, spilled.bytes())
+        {
+            return Ok(false);
         }
         self.table = Some(Table {
             nodes: all.into_iter().collect(),
+            spilled,
             watch: context.read().watch_nodes(),
             has_changed: false,
         });
@@ -205,6 +230,11 @@ impl NodeJoin {
 }
 
 impl Table {
+    /// How many hashes it has.
+    fn len(&self) -> usize {
+        self.nodes.len() + self.spilled.as_ref().map_or(0, SpilledTable::len)
+    }
+
     /// Pushes on each row with the nodes of its hashes.
     fn draw(
         &self,
@@ -219,13 +249,33 @@ impl Table {
             let from_first = self.nodes.range((hash, NodeId(0))..);
             from_first.map_while(move |(found, id)| (*found == hash).then_some(*id))
         };
-        for (row, id) in matches(hashes, find) {
+        let mut add = |row: u32, id: NodeId, context: &mut Context<'_>| {
             context.tick(1)?;
             if !self.has_changed || is_scanned(id, scan.label, context)? {
                 expander.add_node(row, id);
             }
-            if expander.flush_full(context, rest)? == Flow::Stop {
-                return Ok(Flow::Stop);
+            expander.flush_full(context, rest)
+        };
+        for of_row in hashes.chunk_by(|one, next| one.0 == next.0) {
+            let on_disk = match &self.spilled {
+                Some(table) => table.find(of_row.iter().map(|(_, hash)| *hash), context)?.1,
+                None => Vec::new(),
+            };
+            let (mut on_disk, mut in_memory) = (
+                on_disk.into_iter().map(NodeId),
+                matches(of_row, find).map(|(_, id)| id),
+            );
+            let lists: &mut [&mut dyn Iterator<Item = NodeId>] =
+                &mut [&mut in_memory, &mut on_disk];
+            for id in merged(
+                lists
+                    .iter_mut()
+                    .take(1 + usize::from(self.spilled.is_some()))
+                    .collect(),
+            ) {
+                if add(of_row[0].0, id, context)? == Flow::Stop {
+                    return Ok(Flow::Stop);
+                }
             }
         }
         expander.flush(context, rest)

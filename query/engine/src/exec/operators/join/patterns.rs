@@ -1,7 +1,8 @@
 //! The join of a pattern or a subquery, for as long as the view stays the same.
 //!
 //! Nothing tells what its table costs: the row may have spared the steps most of their work. So building is tried with a part of
-//! the work that they have done, and tried again when that has doubled.
+//! the work that they have done, and tried again when that has doubled. A table that has no room in memory is
+//! [spilled](crate::exec::spill::table).
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use super::conditions::Hashes;
 use super::part::{Part, anchor};
 use super::{ROW_TICKS, in_halves, matches};
 use crate::base::error::QueryError;
-use crate::exec::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
+use crate::exec::batch::{All, BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
 use crate::exec::caches::{View, address, view_of};
 use crate::exec::context::Context;
 use crate::exec::dispatch::operate;
@@ -20,6 +21,7 @@ use crate::exec::expressions::{eval, kernels, used};
 use crate::exec::live_slots::Live;
 use crate::exec::operators::expand::Exclusions;
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
+use crate::exec::spill::table::{SpilledTable, TableWriter};
 use crate::exec::vector::Vector;
 use crate::plan::{Operator, Slot, Step};
 use crate::rules::Rule;
@@ -53,6 +55,40 @@ struct Table {
     rows: Batch,
     /// The hashes of their keys with their numbers, ascending.
     hashes: Vec<(u64, u32)>,
+    /// It has all rows instead, if memory was short.
+    spilled: Option<SpilledTable>,
+}
+
+impl Table {
+    /// How many hashes it has.
+    fn len(&self) -> usize {
+        self.spilled
+            .as_ref()
+            .map_or(self.hashes.len(), SpilledTable::len)
+    }
+
+    /// Moves the rows in memory to disk. So many rows have gone there before.
+    fn move_to(
+        &mut self,
+        writer: &mut TableWriter,
+        before: usize,
+        context: &mut Context<'_>,
+    ) -> Result<(), QueryError> {
+        let (rows, hashes) = (
+            std::mem::take(&mut self.rows),
+            std::mem::take(&mut self.hashes),
+        );
+        hashes.chunks(BATCH_ROWS_MAX).try_for_each(|entries| {
+            let own = rows.gather_all(&Vec::from_iter(entries.iter().map(|(_, row)| *row)));
+            writer.push(
+                own,
+                entries
+                    .iter()
+                    .map(|(hash, row)| (*hash, before as u64 + u64::from(*row))),
+                context,
+            )
+        })
+    }
 }
 
 /// Whether it is worth a look if a step begins a join.
@@ -141,10 +177,10 @@ impl PatternJoin {
     ) -> Result<Flow, QueryError> {
         self.prepare(&batch, context)?;
         if let Some(table) = &self.table
-            && let Some(hashes) =
-                self.part
-                    .conditions
-                    .row_hashes(table.hashes.len(), &batch, context)?
+            && let Some(hashes) = self
+                .part
+                .conditions
+                .row_hashes(table.len(), &batch, context)?
         {
             context.rules.note(Rule::PatternHashJoin);
             return self.draw(table, &hashes, &batch, context, rest);
@@ -223,11 +259,12 @@ impl PatternJoin {
             view: view_of(context),
             rows: Batch::default(),
             hashes: Vec::new(),
+            spilled: None,
         };
-        let (mut bytes, mut is_whole) = (0, true);
+        let (mut bytes, mut is_whole, mut writer, mut written) = (0, true, None, 0);
         let mut keep = |context: &mut Context<'_>, rows: Batch| {
             let first = table.rows.rows;
-            if (first + rows.rows) as u64 > rows_max.min(u32::MAX.into()) {
+            if (written + first + rows.rows) as u64 > rows_max.min(u32::MAX.into()) {
                 return Err(QueryError::Cancelled);
             }
             // A constant comes to stand in each row.
@@ -235,14 +272,24 @@ impl PatternJoin {
             spread.append(&rows, &self.own);
             let hashes = conditions.own_hashes(&rows, context)?;
             bytes += spread.bytes() + hashes.as_deref().map_or(0, size_of_val);
-            let Some(hashes) = hashes.filter(|_| bytes <= room) else {
+            if writer.is_none() && (bytes > room || context.rules.settings.stress.spills_early) {
+                writer = TableWriter::open(bytes, context);
+            }
+            let Some(hashes) = hashes.filter(|_| bytes <= room || writer.is_some()) else {
                 is_whole = false;
                 return Ok(Flow::Stop);
             };
-            context.charge_at_least("Memo", bytes)?;
             let entry = |(row, hash)| (hash, first as u32 + row);
             table.hashes.extend(hashes.into_iter().map(entry));
             table.rows.append(&spread, &self.own);
+            match &mut writer {
+                Some(writer) => {
+                    let count = table.rows.rows;
+                    table.move_to(writer, written, context)?;
+                    written += count;
+                }
+                None => context.charge_at_least("Memo", bytes)?,
+            }
             Ok(Flow::More)
         };
         let (mut entry, mut live) = (Batch::unit(), self.own.clone());
@@ -257,11 +304,14 @@ impl PatternJoin {
             entry,
             &mut keep,
         )?;
-        Ok(is_whole.then(|| {
-            table.hashes.sort_unstable();
-            table.hashes.dedup();
-            (table, bytes)
-        }))
+        if !is_whole {
+            return Ok(None);
+        }
+        table.hashes.sort_unstable();
+        table.hashes.dedup();
+        table.spilled = writer.map(|writer| writer.finish(context)).transpose()?;
+        let bytes = table.spilled.as_ref().map_or(bytes, SpilledTable::bytes);
+        Ok(Some((table, bytes)))
     }
 
     /// Pushes on each row with the rows of the table that go with it.
@@ -278,12 +328,44 @@ impl PatternJoin {
             let from_first = table.hashes[first..].iter();
             from_first.map_while(move |(found, own)| (*found == hash).then_some(*own))
         };
-        let mut pairs = matches(hashes, find).peekable();
+        let Some(spilled) = &table.spilled else {
+            return self.draw_pairs(&table.rows, matches(hashes, find), batch, context, rest);
+        };
+        let (mut found, mut rows) = (Batch::default(), Vec::new());
+        let mut each = hashes.chunk_by(|one, next| one.0 == next.0).peekable();
+        while let Some(of_row) = each.next() {
+            let (own, _) = spilled.find(of_row.iter().map(|(_, hash)| *hash), context)?;
+            if own.rows > 0 {
+                found.append(&own, &All);
+                rows.resize(found.rows, of_row[0].0);
+            }
+            if found.rows >= BATCH_ROWS_MAX || each.peek().is_none() {
+                let pairs = std::mem::take(&mut rows).into_iter().zip(0..);
+                if self.draw_pairs(&std::mem::take(&mut found), pairs, batch, context, rest)?
+                    == Flow::Stop
+                {
+                    return Ok(Flow::Stop);
+                }
+            }
+        }
+        Ok(Flow::More)
+    }
+
+    /// Pushes on pairs of a row of the batch and a row that the table has found.
+    fn draw_pairs(
+        &self,
+        found: &Batch,
+        pairs: impl Iterator<Item = (u32, u32)>,
+        batch: &Batch,
+        context: &mut Context<'_>,
+        rest: &mut Rest<'_>,
+    ) -> Result<Flow, QueryError> {
+        let mut pairs = pairs.peekable();
         let distinct = Vec::from_iter(
             self.part
                 .distinct
                 .iter()
-                .map(|(walk, slot)| (Exclusions::new(walk, batch), table.rows.column(*slot))),
+                .map(|(walk, slot)| (Exclusions::new(walk, batch), found.column(*slot))),
         );
         let is_distinct = |(row, own): &(u32, u32)| {
             distinct.iter().all(|(used, found)| {
@@ -302,7 +384,7 @@ impl PatternJoin {
                 .iter()
                 .filter(|slot| usize::from(slot.0) < context.width)
             {
-                joined.set(*slot, table.rows.column(*slot).gather(&own));
+                joined.set(*slot, found.column(*slot).gather(&own));
             }
             let joined = self.compared(joined, context)?;
             if rest.push_past(&vec![joined.rows; self.part.behind], context, joined)? == Flow::Stop

@@ -4,8 +4,10 @@
 //! limit, whatever cannot be among the first rows any more is dropped now and then; from then on, rows whose first key
 //! is a number, a string or a time behind that of the last row kept are not taken in, nor their other properties read.
 //! Numbers and times tell that within one batch. Without a limit, properties that only break ties are read for the rows that tie.
-//! If only the [best row of each group](top_1_per_group) is taken behind the sort, most others are left out.
+//! If only the [best row of each group](top_1_per_group) is taken behind the sort, most others are left out. Rows that exceed the memory
+//! go [to disk](external).
 
+mod external;
 pub(crate) mod ordering;
 mod top_1_per_group;
 pub(crate) mod top_n_filter;
@@ -41,6 +43,7 @@ pub(crate) struct SortState {
     /// Whether the rows are those of one batch, which was searched for [the best of each group](top_1_per_group) as it came.
     are_candidates: bool,
     charged: usize,
+    spilled: Option<Box<external::Spilled>>,
 }
 
 /// With a limit, rows are dropped once there are twice as many, and so many more.
@@ -78,8 +81,8 @@ impl SortState {
         self.keys.is_empty()
     }
 
-    pub(super) const fn rows_held(&self) -> usize {
-        self.rows.rows
+    pub(super) fn rows_held(&self) -> usize {
+        self.rows.rows + self.spilled.as_ref().map_or(0, |spilled| spilled.rows)
     }
 
     /// Takes the rows of a batch. `next` are the steps that get them in the end, as far as they are known.
@@ -166,7 +169,7 @@ impl SortState {
         {
             self.prune(keys, limit, live, context);
         }
-        Ok(())
+        self.spill_if_large(keys, live, context)
     }
 
     /// Takes what another state of the same step has, as if its rows came now.
@@ -272,6 +275,19 @@ impl SortState {
         first_rows(columns, self.rows.rows, self.limit.unwrap_or(usize::MAX))
     }
 
+    /// The same by all keys, also those that have not been read yet.
+    fn whole_order(
+        &self,
+        keys: &[SortKey],
+        context: &mut Context<'_>,
+    ) -> Result<Vec<u32>, QueryError> {
+        let mut order = self.order(keys);
+        if (1..keys.len()).contains(&self.keys.len()) {
+            self.break_ties(&mut order, keys, context)?;
+        }
+        Ok(order)
+    }
+
     /// Orders the rows that tie in the first key by the others, which are read for that.
     fn break_ties(
         &self,
@@ -344,16 +360,16 @@ impl SortState {
         context: &mut Context<'_>,
         rest: &mut Rest<'_>,
     ) -> Result<Flow, QueryError> {
+        if let Some(spilled) = self.spilled.take() {
+            return self.finish_spilled(*spilled, (keys, live), context, rest);
+        }
         if let ([key, ..], [values, ..], None) = (keys, &self.keys[..], self.limit)
             && !self.are_candidates
             && let Some(rows) = candidates(&self.rows, (key, values), rest.steps(), context)
         {
             self.keep(&rows, live);
         }
-        let mut order = self.order(keys);
-        if (1..keys.len()).contains(&self.keys.len()) {
-            self.break_ties(&mut order, keys, context)?;
-        }
+        let order = self.whole_order(keys, context)?;
         let rows = std::mem::take(&mut self.rows);
         let charged = self.charged;
         self.begin();

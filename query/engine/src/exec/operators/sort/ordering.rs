@@ -22,7 +22,7 @@ const SORTED_SPARE_MAX: usize = 32;
 const WHOLE_ENTRIES_MAX: usize = 2_048;
 
 /// The first of some rows, by columns that each descend or not.
-pub(super) fn first_rows<'c>(
+pub(crate) fn first_rows<'c>(
     columns: impl Iterator<Item = (&'c Vector, bool)>,
     rows: usize,
     limit: usize,

@@ -236,6 +236,7 @@ fn is_short(step: &Step) -> bool {
         | Operator::Apply { inner, .. }
         | Operator::MatchOnce { inner, .. } => inner.steps.iter().all(is_short),
         Operator::Union(branches) => branches.iter().all(|it| it.steps.iter().all(is_short)),
+        Operator::CountMatches(count) => count.all.pipeline.steps.iter().all(is_short),
         Operator::Argument
         | Operator::SeekNodes { .. }
         | Operator::SeekRows(_)
