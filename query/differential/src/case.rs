@@ -76,9 +76,10 @@ impl Case {
     fn rules_text(&self) -> String {
         let RuleSettings { disabled, stress } = self.rules;
         format!(
-            "lowered {} last-order {} doublings {} {} disabled {disabled}",
+            "lowered {} last-order {} spills {} doublings {} {} disabled {disabled}",
             stress.lowers_thresholds,
             stress.takes_last_order,
+            stress.spills_early,
             stress.node_doublings,
             stress.relationship_doublings
         )
@@ -92,6 +93,8 @@ fn read_rules(text: &str) -> anyhow::Result<RuleSettings> {
         lowered,
         "last-order",
         last,
+        "spills",
+        spills,
         "doublings",
         nodes,
         relationships,
@@ -106,6 +109,7 @@ fn read_rules(text: &str) -> anyhow::Result<RuleSettings> {
         stress: Stress {
             lowers_thresholds: lowered.parse()?,
             takes_last_order: last.parse()?,
+            spills_early: spills.parse()?,
             node_doublings: nodes.parse()?,
             relationship_doublings: relationships.parse()?,
         },

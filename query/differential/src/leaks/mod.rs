@@ -19,8 +19,8 @@ use std::time::Duration;
 use retrograph_engine::QueryError;
 use retrograph_engine::output::element_id;
 use retrograph_engine::{
-    Authorizer, Collected, Counters, Engine, EngineSettings, Refusal, RequiredPrivileges, Rights,
-    RuleSet, RuleSettings, RunOptions,
+    Authorizer, Collected, Counters, EngineSettings, Refusal, RequiredPrivileges, Rights, RuleSet,
+    RuleSettings, RunOptions,
 };
 use retrograph_engine::{Restriction, ViewRequest};
 use retrograph_graph::GraphError;
@@ -31,6 +31,7 @@ use self::twin::{Copy, History};
 use crate::answer::Lists;
 use crate::generate::{Generator, parameters};
 use crate::run::{QUERIES_PER_WORLD, Settings, past, range_query, some_rules};
+use crate::world::spilling_engine;
 use crate::world::{World, engine_row};
 
 /// Some generated patterns have more paths than can be listed. They are given up after this time.
@@ -177,7 +178,7 @@ fn outcome(
     statements: &[String],
 ) -> anyhow::Result<Outcome> {
     let clock = Arc::clone(&copy.clock) as _;
-    let engine = Engine::new(EngineSettings {
+    let engine = spilling_engine(EngineSettings {
         rules,
         clock,
         ..EngineSettings::default()

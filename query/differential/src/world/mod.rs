@@ -14,7 +14,7 @@ use retrograph_cypher::ast::StatementBody;
 use retrograph_cypher::parse;
 use retrograph_engine::{
     Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RuleSet,
-    RuleSettings, RunOptions, RuntimeKind,
+    RuleSettings, RunOptions, RuntimeKind, SpillSpace,
 };
 use retrograph_graph::clock::{Clock, ManualClock};
 use retrograph_graph::ids::SystemTime;
@@ -254,7 +254,7 @@ impl World {
             // Only the usual engine is kept: other settings hardly ever come again.
             self.engines
                 .retain(|(of, _)| *of == RuleSettings::default());
-            self.engines.push((rules, Engine::new(settings)));
+            self.engines.push((rules, spilling_engine(settings)));
             self.engines.len() - 1
         })
     }
@@ -584,4 +584,11 @@ fn refused_at_commit(transaction: OpenTransaction) -> Verdict {
 pub(crate) fn engine_row(row: &[retrograph_engine::Output], lists: Lists) -> String {
     let cells: Vec<String> = row.iter().map(|cell| of_output(cell, lists)).collect();
     cells.join(" | ")
+}
+
+/// An engine that has room for temporary files.
+pub(crate) fn spilling_engine(settings: EngineSettings) -> Engine {
+    let engine = Engine::new(settings);
+    engine.spill_to(SpillSpace::new(std::env::temp_dir(), 1 << 30));
+    engine
 }
