@@ -9,7 +9,9 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 use retrograph_engine::host_info::Unreadable;
-use retrograph_engine::{DatabaseDescription, Engine, EngineSettings, HostInfo, Setting};
+use retrograph_engine::{
+    DatabaseDescription, Engine, EngineSettings, HostInfo, Setting, SpillSpace,
+};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::graph::Freeze;
 use retrograph_graph::kv::RocksOptions;
@@ -57,6 +59,9 @@ pub(crate) const NAME_BYTES_MAX: usize = 63;
 const ALONE: MemberId = MemberId(1);
 
 /// How a database is opened.
+/// The disk space that queries may spill to, until a setting changes it.
+const SPILL_BYTES_MAX: u64 = 64 << 30;
+
 #[derive(Clone, Debug, Default)]
 pub struct OpenOptions {
     /// Makes the data directory if there is none.
@@ -281,6 +286,13 @@ impl Database {
         });
         let (default_graph, list) = (
             DefaultGraph::default(),
+        // A read-only directory has no room for temporary files.
+        let spill_directory = if directory.is_read_only() {
+            std::env::temp_dir()
+        } else {
+            directory.path().to_owned()
+        };
+        engine.spill_to(SpillSpace::new(spill_directory, SPILL_BYTES_MAX));
             Arc::new(Latest::new(GraphList::read)),
         );
         engine.set_host_info(Arc::new(Host {

@@ -21,6 +21,9 @@ pub fn limit_queries(database: &Database, settings: &Engine) -> Result<(), Daemo
     database
         .engine()
         .limit_memory(settings.memory_bytes_max.size());
+    if let Some(space) = database.engine().spill_space() {
+        space.limit(settings.spill_bytes_max.size() as u64);
+    }
     Ok(())
 }
 

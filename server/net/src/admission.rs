@@ -259,7 +259,9 @@ impl Client {
 /// Whether a query failed for want of memory.
 fn is_starved(error: &QueryError) -> bool {
     match error {
-        QueryError::OutOfMemory { .. } | QueryError::OverBudget { .. } => true,
+        QueryError::OutOfMemory { .. }
+        | QueryError::OverBudget { .. }
+        | QueryError::SpillFailed { .. } => true,
         QueryError::AfterCommits { error, .. } => is_starved(error),
         _ => false,
     }

@@ -17,7 +17,7 @@ const ENDLESS_ROWS: &str = "UNWIND range(1, 10000) AS x UNWIND range(1, 10000) A
     RETURN x + y AS n, 'some text that makes rows longer' AS text";
 
 /// One that holds many rows.
-const HEAVY: &str = "UNWIND range(1, 1000000) AS x WITH x ORDER BY -x RETURN count(x) AS n";
+const HEAVY: &str = "UNWIND range(1, 1000000) AS x WITH collect([x]) AS all RETURN all[-1][0] AS n";
 
 const BUSY: &str = "Neo.TransientError.Request.NoThreadsAvailable";
 
@@ -192,7 +192,7 @@ fn queries_that_want_more_memory_than_there_is_fail_alone() {
                 // Transient only if it would have had enough alone.
                 assert!(told.contains("OutOfMemoryError"), "{told}");
                 assert!(
-                    told.contains("Sort needs more memory than the server has left"),
+                    told.contains("Aggregate needs more memory than the server has left"),
                     "{told}"
                 );
             }

@@ -22,7 +22,7 @@ const ENDLESS: &str = "UNWIND range(1, 10000) AS x UNWIND range(1, 10000) AS y
     UNWIND range(1, 10000) AS z RETURN count(x + y + z) AS n";
 
 /// One that holds many rows.
-const HEAVY: &str = "UNWIND range(1, 1000000) AS x WITH x ORDER BY -x RETURN count(x) AS n";
+const HEAVY: &str = "UNWIND range(1, 1000000) AS x WITH collect([x]) AS all RETURN all[-1][0] AS n";
 
 /// A server with an administrator, `root`; the tenant `acme` with the editor `ana`, the reader `art` and the graph
 /// `a`; and the tenant `globex` with the editor `gus` and the graph `b`. The graph `g` is nobody's.
@@ -402,7 +402,7 @@ fn heavy_queries_of_one_tenant_leave_memory_and_turns_for_light_ones_of_another(
         match client.next() {
             Some(Received::Failure(failure)) => {
                 let told = format!("{failure:?}");
-                assert!(told.contains("Sort needs more memory than"), "{told}");
+                assert!(told.contains("Aggregate needs more memory than"), "{told}");
             }
             other => panic!("{other:?}"),
         }

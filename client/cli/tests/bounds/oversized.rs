@@ -140,7 +140,12 @@ fn messages_that_arrive_take_of_the_memory_of_queries() {
 
 #[test]
 fn values_and_results_beyond_all_bounds_fail_alone() {
-    let served = Served::start(&["--admission-memory-bytes-max", BUDGET]);
+    let served = Served::start(&[
+        "--admission-memory-bytes-max",
+        BUDGET,
+        "--engine-spill-bytes-max",
+        "0",
+    ]);
     let mut client = served.client();
     ask(
         &mut client,
@@ -238,7 +243,12 @@ fn values_and_results_beyond_all_bounds_fail_alone() {
 /// What one cannot have even if alone is not to be tried again; what others hold is.
 #[test]
 fn only_what_others_hold_is_worth_another_try() {
-    let served = Served::start(&["--admission-memory-bytes-max", "16MiB"]);
+    let served = Served::start(&[
+        "--admission-memory-bytes-max",
+        "16MiB",
+        "--engine-spill-bytes-max",
+        "0",
+    ]);
     let mut client = served.client();
     let heavy = "UNWIND range(1, 10000000) AS n WITH n ORDER BY -n RETURN count(n)";
     let (code, _) = fails(&mut client, heavy);
