@@ -29,6 +29,7 @@ use crate::cluster::auth_freshness::Clearance;
 use crate::cluster::clock::MemberClock;
 use crate::cluster::fork_copies::Others;
 use crate::cluster::format_levels::Levels;
+use crate::cluster::leads::Leads;
 use crate::cluster::member::{Member, MemberIdentity};
 use crate::cluster::moving::Leaving;
 use crate::cluster::placement::Placement;
@@ -58,10 +59,10 @@ pub(crate) const NAME_BYTES_MAX: usize = 63;
 /// The member of a database that belongs to no cluster.
 const ALONE: MemberId = MemberId(1);
 
-/// How a database is opened.
 /// The disk space that queries may spill to, until a setting changes it.
 const SPILL_BYTES_MAX: u64 = 64 << 30;
 
+/// How a database is opened.
 #[derive(Clone, Debug, Default)]
 pub struct OpenOptions {
     /// Makes the data directory if there is none.
@@ -119,6 +120,7 @@ pub struct Database {
     pub(crate) own_since: Latest<HashMap<GroupId, OwnSince>>,
     pub(crate) others: Others,
     pub(crate) leaving: Leaving,
+    pub(crate) leads: Leads,
     pub(crate) regional: Regional,
     pub(crate) archiving: Archiving,
     pub(crate) cold: Arc<ColdAccess>,
@@ -284,8 +286,6 @@ impl Database {
             plan_cache_bytes_max: options.caches.plan_bytes_max,
             ..EngineSettings::default()
         });
-        let (default_graph, list) = (
-            DefaultGraph::default(),
         // A read-only directory has no room for temporary files.
         let spill_directory = if directory.is_read_only() {
             std::env::temp_dir()
@@ -293,6 +293,8 @@ impl Database {
             directory.path().to_owned()
         };
         engine.spill_to(SpillSpace::new(spill_directory, SPILL_BYTES_MAX));
+        let (default_graph, list) = (
+            DefaultGraph::default(),
             Arc::new(Latest::new(GraphList::read)),
         );
         engine.set_host_info(Arc::new(Host {
@@ -326,6 +328,7 @@ impl Database {
             levels,
             others: Others::default(),
             leaving: Leaving::default(),
+            leads: Leads::default(),
             regional: Regional::default(),
             archiving,
             cold,

@@ -104,6 +104,10 @@ impl Database {
             source,
         };
         let system = self.system.graph();
+        // Writes are held while the graph is copied, which only its leader can do.
+        if let Ok(original) = source.graph(name) {
+            source.recall(&original)?;
+        }
         let opening = self.opening.lock();
         let parent = source.known(name)?;
         self.check_free(to)?;
@@ -434,7 +438,7 @@ impl Database {
                 one: one.to_owned(),
                 other: other.to_owned(),
             })?;
-        let graphs = [self.graph(one)?, self.graph(other)?];
+        let graphs = [self.current_graph(one)?, self.current_graph(other)?];
         Ok((graphs.map(|graph| graph.read_latest()), common))
     }
 }

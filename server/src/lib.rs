@@ -56,6 +56,7 @@ pub use caches::Caches;
 pub use cluster::clock::MemberClock;
 pub use cluster::fork_copies::CopyOrder;
 pub use cluster::format_levels::FormatChange;
+pub use cluster::leads::{HandOverError, OtherMembers};
 pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
 pub use cold::{COLD_FOLDER, ColdStatistics, ColdTier, ColdTierError};

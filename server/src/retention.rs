@@ -163,7 +163,7 @@ impl Database {
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         let (periods, info) = (self.periods_after(name, request)?, self.known(name)?);
-        match self.graph(name) {
+        match self.recalled_graph(name) {
             Err(DatabaseError::Elsewhere { .. }) => {}
             opened => drop(opened?),
         }

@@ -30,7 +30,7 @@ pub(crate) fn is_frozen(dataset: &Record, directory: &Directory) -> bool {
 impl Dataset {
     pub(crate) fn of(database: &Database, name: &str) -> Result<Self, QueryError> {
         let graph = database
-            .graph(name)
+            .current_graph(name)
             .map_err(|error| refused(chain(&error)))?;
         let origin = graph.turns().first().map(|turn| turn.parent.0);
         let id = origin

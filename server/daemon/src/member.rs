@@ -74,6 +74,9 @@ impl Member {
             identity.id,
             runtime.handle().clone(),
         );
+        if settings.cluster.balance_leaders {
+            cluster.balance_leaders();
+        }
         if settings.cluster.address.is_some() {
             let cluster = Arc::clone(&cluster);
             // The others may not be there yet.
@@ -104,6 +107,7 @@ impl Member {
             runtime,
             ..
         } = self;
+        database.hand_back_graphs();
         drop((cluster, database));
         network.close();
         runtime.shutdown_timeout(STOP_TIME);

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -25,19 +26,23 @@ use tracing::{error, info, warn};
 use crate::{bolt, comparison, grpc};
 
 mod answers;
+mod balance;
 mod clearing;
 mod clocks;
+mod delegation;
 pub(crate) mod forwarding;
 mod guards;
 mod leaders;
 mod orders;
 mod outcomes;
 mod states;
+mod writers;
 
 pub(crate) use leaders::Located;
 pub use orders::PasswordReset;
 pub(crate) use outcomes::{Leadership, Tag};
 pub(crate) use states::MemberState;
+pub(crate) use writers::Writer;
 
 /// How often members exchange words.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -76,6 +81,14 @@ mod topic {
     pub const REMOVE: &str = "remove";
     /// Another member is to lead.
     pub const TRANSFER: &str = "transfer";
+    /// The member is to lead a graph.
+    pub const DELEGATE: &str = "delegate";
+    /// The member that asks is to lead a graph, unless that would interrupt a long writer.
+    pub const HAND_OVER: &str = "hand-over";
+    /// The member that asks is to lead a graph in any case.
+    pub const GIVE_BACK: &str = "give-back";
+    /// The leader of the cluster is to lead a graph.
+    pub const RECALL: &str = "recall";
     /// A member is to do without clients, or to have some again.
     pub const DRAIN: &str = "drain";
     /// A stretch of elements is to be digested.
@@ -132,6 +145,12 @@ struct Status {
     /// The graphs that it leads. Older programs do not say, as they know none that is not on all members.
     #[serde(default)]
     led: Option<BTreeSet<String>>,
+    /// The groups that it leads by delegation. Older programs do not say, and forward the calls of gRPC to the leader of `system`.
+    #[serde(default)]
+    delegated: Option<BTreeSet<u64>>,
+    /// Whether it would lead graphs by delegation. Older programs do not.
+    #[serde(default)]
+    accepts_delegations: bool,
     /// The voters of its graphs that do not have those of `system`. Older programs do not say.
     #[serde(default)]
     voters: BTreeMap<String, BTreeSet<u64>>,
@@ -168,6 +187,11 @@ pub struct Cluster {
     /// Those that did not answer the last time, whether or not they ever have.
     silent: Mutex<BTreeSet<MemberId>>,
     leaderships: outcomes::Leaderships,
+    pub(crate) writers: Arc<writers::Writers>,
+    /// Whether it takes part in spreading the leaders of graphs.
+    balances: AtomicBool,
+    /// Whether the clock of its machine differs from those of the others.
+    has_wrong_clock: AtomicBool,
 }
 
 impl std::fmt::Debug for Cluster {
@@ -200,6 +224,9 @@ impl Cluster {
             heard: Mutex::default(),
             silent: Mutex::default(),
             leaderships: outcomes::Leaderships::default(),
+            writers: Arc::default(),
+            balances: AtomicBool::new(false),
+            has_wrong_clock: AtomicBool::new(false),
         });
         cluster
             .network
@@ -229,6 +256,11 @@ impl Cluster {
         cluster.database.hear_of_leaving_by(move |group| {
             let cluster = leaving.upgrade();
             cluster.is_some_and(|cluster| cluster.has_left(group))
+        });
+        let recalling = Weak::clone(&cluster.this);
+        cluster.database.recall_by(move |leader, group| {
+            let cluster = recalling.upgrade().ok_or("this member is stopping")?;
+            cluster.ask_about_group(leader, topic::GIVE_BACK, group)
         });
         let spreading = Weak::clone(&cluster.this);
         cluster.database.spread_rules_by(move || {
@@ -328,6 +360,14 @@ impl Cluster {
                 .collect(),
             leads: self.leading_member() == Some(self.member),
             led: Some(led.map(|(name, _)| name.to_string()).collect()),
+            delegated: Some(
+                self.database
+                    .delegated_graphs()
+                    .iter()
+                    .map(|group| group.0)
+                    .collect(),
+            ),
+            accepts_delegations: self.accepts_delegations(),
             members: members.iter().map(|member| member.id.0).collect(),
             level: self.database.level(),
             stamp: None,
@@ -405,6 +445,7 @@ impl Cluster {
                 );
             }
             self.compare_clocks();
+            self.follow_delegations();
         });
         // It fails when the member stops.
         let _ = noted.await;

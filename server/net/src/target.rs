@@ -18,10 +18,11 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 use retrograph_graph::{CommitInfo, Graph, GraphError, Isolation};
+use retrograph_raft::GroupId;
 use retrograph_server::DatabaseError;
 
 use crate::admission::AdmissionController;
-use crate::cluster::{Cluster, Located, REMOVED, Tag};
+use crate::cluster::{Cluster, Located, REMOVED, Tag, Writer};
 use crate::identity::Identity;
 use crate::server::Shared;
 use crate::{bookmark, failures};
@@ -30,7 +31,7 @@ use crate::{bookmark, failures};
 const SYSTEM: &str = "system";
 
 /// The name that the tools of Neo4j use unless told another.
-const USUAL: &str = "neo4j";
+pub(crate) const USUAL: &str = "neo4j";
 
 /// What a client says about a transaction.
 #[derive(Clone, Debug, Default)]
@@ -114,6 +115,8 @@ struct Copy {
     is_system: bool,
     /// Whether the caller has rights that can be revoked.
     is_of_user: bool,
+    /// There is one if the caller may write.
+    writer: Option<Writer>,
     /// What sufficed last.
     consistency: Mutex<Consistency>,
 }
@@ -156,12 +159,15 @@ impl CatchUp for Copy {
         Ok(())
     }
 
-    /// The rights are in `system`, so they are as new as that graph.
+    /// The rights are in `system`, so they are as new as that graph. No write may follow a revocation that was acknowledged, so the
+    /// leader of a graph asks the leader of `system` each time.
     fn is_cleared(&self) -> bool {
         let database = self.cluster.database();
         let is_current = || {
             let latest = self.graph.latest();
-            database.are_users_recent() && database.cleared(&self.graph) >= latest
+            (self.writer.is_none() || database.leads())
+                && database.are_users_recent()
+                && database.cleared(&self.graph) >= latest
         };
         !database.is_removed() && (!self.is_of_user || self.is_system || is_current())
     }
@@ -192,6 +198,31 @@ impl Target {
         self.as_of.is_some()
     }
 
+    /// Has the leader of the cluster lead the graph if a statement needs that. Returns whether the graph has another leader now.
+    pub fn recall_for(&self, text: &str) -> bool {
+        !self.is_system
+            && self
+                .cluster
+                .as_ref()
+                .is_some_and(|cluster| cluster.recall_for(&self.graph, text))
+    }
+
+    /// The same for a statement that has reached the graph's leader already.
+    ///
+    /// # Errors
+    /// If the graph has left this member for it, so that the transaction has to be run again.
+    pub fn check_leader_for(&self, text: &str, options: &RunOptions) -> Result<(), Failure> {
+        let is_led_here = !options.is_read_only && self.graph.is_leading();
+        if is_led_here && self.recall_for(text) && !self.graph.is_leading() {
+            let message = format!(
+                "the statement needs the leader of the cluster, which now leads `{}`; run the transaction again",
+                self.graph_name
+            );
+            return Err(Failure::new(ErrorCode::Unavailable, message));
+        }
+        Ok(())
+    }
+
     /// What a transaction on it is run with.
     pub fn options(&self, terms: Terms, caller: &Caller) -> Result<RunOptions, Failure> {
         let impersonated = terms.impersonated.as_deref();
@@ -201,6 +232,7 @@ impl Target {
         let identity = impersonated.as_ref().unwrap_or(&caller.identity);
         identity.may_open(&self.graph_name)?;
         let as_of = terms.as_of.or(self.as_of);
+        let may_write = as_of.is_none() && !terms.is_read_only;
         let copy = self.cluster.as_ref().map(|cluster| {
             Arc::new(Copy {
                 cluster: Arc::clone(cluster),
@@ -211,10 +243,14 @@ impl Target {
                 },
                 is_system: self.is_system,
                 is_of_user: matches!(identity, Identity::User { .. }),
+                writer: self
+                    .group
+                    .filter(|_| may_write)
+                    .map(|group| cluster.writers.begin(GroupId(group))),
                 consistency: Mutex::default(),
             })
         });
-        if let (Some(cluster), None, false) = (&self.cluster, as_of, terms.is_read_only) {
+        if let (Some(cluster), true) = (&self.cluster, may_write) {
             cluster.wait_to_lead(&self.graph);
         }
         bookmark::check_history(&self.graph, &terms.bookmarks)?;

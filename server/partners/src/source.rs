@@ -54,7 +54,10 @@ impl Source {
                 "the database was restored, so charges to the quota may be missing; make the offer again",
             ));
         }
-        let (group, graph) = (Some(offer.0.count("group")), database.graph(&name).ok());
+        let (group, graph) = (
+            Some(offer.0.count("group")),
+            database.current_graph(&name).ok(),
+        );
         let graph = graph.filter(|graph| database.group_number(graph) == group).ok_or_else(|| {
             refused(format!("graph `{name}` was dropped, renamed or replaced, or is not on the member that leads the cluster"))
         })?;

@@ -82,7 +82,7 @@ impl Operator<'_, '_> {
                 )
             })?
             .name;
-        let graph = self.database.graph(&name).map_err(failed)?;
+        let graph = self.database.recalled_graph(&name).map_err(failed)?;
         match graph.is_leading() {
             true => Ok(Target { name, group, graph }),
             false => Err(refused(format!(

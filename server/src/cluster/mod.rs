@@ -5,6 +5,7 @@ pub(crate) mod clock;
 pub(crate) mod fork_copies;
 pub(crate) mod format_levels;
 mod graph_recovery;
+pub(crate) mod leads;
 pub(crate) mod member;
 pub(crate) mod moving;
 pub(crate) mod placement;
@@ -542,13 +543,13 @@ impl Database {
         Ok(())
     }
 
-    /// Has another member lead all graphs, if it can.
+    /// Has another member lead the cluster, if it can.
     pub fn transfer_leadership(&self, to: MemberId) {
         // Callers that need not know the outcome try again by themselves.
         let _ = self.try_transfer_leadership(to);
     }
 
-    /// Has another member lead all graphs.
+    /// Has another member lead the cluster, and the graphs that this one leads.
     ///
     /// # Errors
     /// If that member does not lead afterwards.

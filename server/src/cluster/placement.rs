@@ -3,8 +3,8 @@
 //! Each member opens the graphs on the list that it is to hold and removes those that were dropped. Who leads a group brings
 //! new members into it, gives them a vote once they have nearly all entries, and lets go those who left the cluster or are
 //! not to hold the graph any more.
-//! The member that leads `system` leads all groups that it belongs to: a statement may change both. So that of `system` is the
-//! only one that needs to notice when a leader is gone, and these others sleep while nothing happens in them.
+//! A group goes to the member that leads `system`, unless it is [delegated](super::leads). Groups sleep while nothing happens in
+//! them. That a leader is gone is then noticed by the group of `system`, or by the members' exchange of their status.
 
 use super::Leader;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -33,7 +33,7 @@ const PERIOD: Duration = Duration::from_millis(250);
 /// How long a change of the members of a group may take. One that takes longer is tried again.
 const CHANGE_TIME: Duration = Duration::from_secs(5);
 
-/// A group that sleeps and is led by another member than the one that leads `system` is taken over by that one at once. If it
+/// A group that sleeps and whose leader nobody watches is taken over by the leader of `system` at once. If that
 /// cannot, all wake after so many rounds to elect somebody.
 const WOKEN_AFTER: u32 = 8;
 
@@ -111,7 +111,7 @@ struct Seen {
     version: Option<Version>,
     /// Groups that had not begun.
     without_members: HashSet<GroupId>,
-    /// For how many rounds groups that sleep were not led by who leads `system`.
+    /// For how many rounds groups that sleep had a leader that nobody watches.
     strays: HashMap<GroupId, u32>,
     /// The graphs that share their salt keys with copies.
     sharing: HashSet<GroupId>,
@@ -147,6 +147,7 @@ impl Database {
         let is_led_here = self.leads();
         let system_leader = self.system_leader();
         let absent = self.absent_among(&members);
+        let others = self.leads.others();
         let groups: Vec<_> = {
             let groups = self.groups.lock();
             groups
@@ -179,8 +180,14 @@ impl Database {
             let wanted = holders.of(id);
             let is_to_stay = wanted.contains_key(&shared.member());
             let is_leading = shared.group().leadership().is_some();
+            let is_delegated = is_leading && is_to_stay && self.leads.is_delegated_here(id);
             if shared.group().is_asleep() {
+                let has_delegate = shared
+                    .group()
+                    .leader()
+                    .is_some_and(|leader| others.delegated.get(&id) == Some(&leader));
                 let is_watched = match system_leader {
+                    _ if is_delegated || has_delegate => true,
                     None => is_led_here && is_leading,
                     leader => shared.group().leader() == leader,
                 };
@@ -208,6 +215,11 @@ impl Database {
                 _ if id == SYSTEM_GROUP => {}
                 None if is_led_here && is_to_stay => shared.group().rest(&absent),
                 None => {}
+                // Only the leader of the cluster takes over a group that sleeps.
+                Some(leader) if is_delegated && wanted.contains_key(&leader) => {
+                    shared.group().rest(&others.absent)
+                }
+                Some(_) if is_delegated => {}
                 Some(leader) => {
                     let next = self.next_leader(leader, &wanted)?;
                     transfers.extend(next.map(|next| (shared.group(), next)));
@@ -219,7 +231,7 @@ impl Database {
     }
 
     /// Hands groups to other members, all at the same time: each takes a heartbeat, and writes wait for it.
-    fn transfer_all(&self, transfers: Vec<(Arc<ReplicatedGroup>, MemberId)>) {
+    pub(super) fn transfer_all(&self, transfers: Vec<(Arc<ReplicatedGroup>, MemberId)>) {
         let Some(member) = self.member.as_ref().filter(|_| !transfers.is_empty()) else {
             return;
         };
@@ -305,7 +317,7 @@ impl Database {
 }
 
 impl Shared {
-    /// Wakes the group if it is not led by the member that leads `system`, for nobody would notice if its leader was gone.
+    /// Wakes the group unless somebody would notice if its leader was gone.
     fn watch(&self, is_watched: bool, is_to_lead: bool, rounds: &mut u32) {
         *rounds = if is_watched { 0 } else { *rounds + 1 };
         let group = self.group();

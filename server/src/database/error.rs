@@ -282,6 +282,12 @@ pub enum DatabaseError {
     /// The only member of a cluster was not elected.
     #[error("this member does not lead its graphs; its log says why")]
     NoLeader,
+    /// The leader of the cluster has to lead a graph, and another member does.
+    #[error("the leader of the cluster could not take the lead of the graph: {cause}; try again")]
+    NotRecalled {
+        /// Why not.
+        cause: String,
+    },
     /// The background thread cannot be started.
     #[error("cannot start a thread")]
     Thread(#[source] std::io::Error),

@@ -7,6 +7,7 @@ mod copilot;
 mod custody;
 mod history;
 mod imports;
+mod leaders;
 mod outcomes;
 mod policies;
 mod privacy;

@@ -453,6 +453,9 @@ impl Worker {
                 // How the cluster is can be asked at any time.
                 return Ok(None);
             }
+            if let Command::Run { run, .. } = command {
+                target.recall_for(&run.query);
+            }
         }
         let graph = found.located();
         if self.client.is_relayed {
@@ -584,7 +587,10 @@ impl Worker {
     ) -> Result<(), QueryError> {
         let failed =
             |outbox: &Outbox, failure| outbox.send(Vec::new(), Some(Outcome::Failed(failure)));
-        let parameters = match parameters::read_all(run.parameters) {
+        let led = self.transaction.as_ref().map_or(Ok(()), |it| {
+            it.target.check_leader_for(&run.query, it.open.options())
+        });
+        let parameters = match led.and_then(|()| parameters::read_all(run.parameters)) {
             Ok(parameters) => parameters,
             Err(failure) => {
                 self.give_up();

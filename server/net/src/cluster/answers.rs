@@ -120,6 +120,16 @@ impl Receive for Cluster {
                 });
                 return Ok(left?.to_string().into());
             }
+            if topic == topic::DELEGATE {
+                return cluster
+                    .accept_delegation(group(question)?)
+                    .map(|()| bytes::Bytes::new());
+            }
+            if topic == topic::HAND_OVER || topic == topic::GIVE_BACK {
+                return cluster
+                    .hand_over(group(question)?, from, topic == topic::GIVE_BACK)
+                    .map(|()| bytes::Bytes::new());
+            }
             if topic == topic::CLOSE {
                 // It is asked of the member that leads the graph.
                 return Ok(cluster.do_as_leader(topic::CLOSE, question)?.into());
@@ -131,6 +141,7 @@ impl Receive for Cluster {
                 topic::REMOVE,
                 topic::TRANSFER,
                 topic::DRAIN,
+                topic::RECALL,
                 topic::MOVE_GRAPH,
                 topic::RESET_PASSWORD,
                 topic::USAGE,
@@ -204,6 +215,11 @@ impl Cluster {
                 drained.map_err(|error| chain(&error))?;
                 self.hand_over_if_drained();
                 Ok(())
+            }
+            topic::RECALL => {
+                let graph = self.database.graph_of(group(question)?);
+                self.database
+                    .recall(&graph.ok_or("the graph is not open here")?)
             }
             topic::CLOSE => {
                 let (group, time) = about_group(question, |group, time| (group, SystemTime(time)))?;
@@ -336,6 +352,14 @@ impl Cluster {
             .move_graph_by(&order.graph, &wanted, author(&order.actor));
         moved.map_err(|error| chain(&error))
     }
+}
+
+/// Reads a question that names a group.
+fn group(question: &str) -> Result<GroupId, String> {
+    question
+        .parse()
+        .map(GroupId)
+        .map_err(|_| "a group is expected".to_owned())
 }
 
 /// Reads a question about a group that has a number besides.

@@ -1,5 +1,6 @@
 //! How the clocks of the members differ, and what follows from it.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use retrograph_graph::clock::Clock;
@@ -63,7 +64,9 @@ impl Cluster {
             return;
         }
         let starts: Vec<_> = heard.iter().map(|(_, start)| *start).collect();
-        if clock.compare(&starts) || self.leading_member() != Some(self.member) {
+        let is_right = clock.compare(&starts);
+        self.has_wrong_clock.store(!is_right, Ordering::Relaxed);
+        if is_right || self.leading_member() != Some(self.member) {
             return;
         }
         let own = clock.start_by(clock.now().0);

@@ -86,6 +86,10 @@ impl<'s> Search<'s> {
             Addressee::Leader(graph) => graph,
         };
         match self.cluster.leadership_of(graph) {
+            Leader::Here if self.cluster.is_handing_over(graph) => Err(Failure::new(
+                ErrorCode::Unavailable,
+                "the graph is getting another leader",
+            )),
             Leader::Here => Ok(None),
             Leader::Elsewhere(leader) if self.cluster.was_heard_down(leader) => {
                 Err(unreachable(leader, "it does not answer"))

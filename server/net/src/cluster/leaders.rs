@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use retrograph_graph::Graph;
-use retrograph_raft::MemberId;
+use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::Leader;
 
 use super::{Cluster, ELECTION_TIME, Heard, PAUSE};
@@ -24,7 +24,7 @@ impl Cluster {
         Located::Here(Arc::clone(self.database.system_graph()))
     }
 
-    /// Who leads `system`, and with it all graphs that it has, if anybody does.
+    /// Who leads `system`, and with it the cluster, if anybody does.
     pub(crate) fn leading_member(&self) -> Option<MemberId> {
         self.leader_of(&self.system())
     }
@@ -57,6 +57,15 @@ impl Cluster {
         }
     }
 
+    /// Whether this member is about to hand a graph over, so that a new writer is to wait for the next leader.
+    pub(super) fn is_handing_over(&self, graph: &Located) -> bool {
+        let Located::Here(graph) = graph else {
+            return false;
+        };
+        self.writers
+            .is_held(|| self.database.group_number(graph).map(GroupId))
+    }
+
     /// The members that said lately that they lead a graph. There may be two for a moment.
     fn leaders_elsewhere(&self, name: &str) -> impl Iterator<Item = MemberId> {
         let heard = self.heard.lock();
@@ -79,11 +88,11 @@ impl Cluster {
         }
     }
 
-    /// Waits until this member leads a graph, if it leads the others: it leads all of them in a moment.
+    /// Waits until this member leads a graph, if it is about to.
     pub(crate) fn wait_to_lead(&self, graph: &Arc<Graph>) {
         let begun = Instant::now();
         while !graph.is_leading()
-            && self.leading_member() == Some(self.member)
+            && self.database.is_to_lead(graph)
             && begun.elapsed() < ELECTION_TIME
         {
             std::thread::sleep(PAUSE);

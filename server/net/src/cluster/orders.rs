@@ -92,7 +92,7 @@ impl Cluster {
         self.ask_leader(topic::USAGE, batch).map(drop)
     }
 
-    /// Has a member lead all graphs.
+    /// Has a member lead the cluster.
     pub(crate) fn transfer(&self, to: MemberId) -> Result<(), String> {
         self.peer(to)?;
         self.ask_leader(topic::TRANSFER, to.to_string()).map(drop)

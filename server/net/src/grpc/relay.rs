@@ -25,6 +25,7 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::api::{self, Api};
+use super::services::jobs;
 use super::{forwarded_answer, limits, status};
 use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
 use crate::cluster::{About, Cluster, Tag};
@@ -101,10 +102,11 @@ impl Relay {
         };
         let (mut parts, mut body) = request.into_parts();
         let bytes_max = api.options.message_bytes_max.saturating_add(PREFIX_BYTES);
+        let has_several_leaders = api.shared.database.may_have_several_leaders();
         let message = match method {
             // What else they send is without end.
             Method::Intersect => Bytes::new(),
-            Method::Import if !api.shared.database.has_moved_graphs() => Bytes::new(),
+            Method::Import if !has_several_leaders => Bytes::new(),
             Method::Import => {
                 let (first, rest) = first_message(body, bytes_max).await?;
                 body = rest;
@@ -120,7 +122,7 @@ impl Relay {
         };
         let here = |parts, body| Ok(Passed::Here(http::Request::from_parts(parts, body)));
         let is_about_system = method.is_about_system(&message);
-        let addressee = match api.shared.database.has_moved_graphs() {
+        let addressee = match has_several_leaders {
             false => method.addressee(cluster, api, &message),
             true => {
                 let (cluster, api) = (Arc::clone(cluster), Arc::clone(api));
@@ -257,10 +259,6 @@ struct BareRun {
     options: Option<v1::TransactionOptions>,
 }
 
-fn graph_of(options: Option<v1::TransactionOptions>) -> String {
-    options.map(|options| options.graph).unwrap_or_default()
-}
-
 /// A method that is not the same on every member.
 #[derive(Clone, Copy)]
 enum Method {
@@ -276,6 +274,8 @@ enum Method {
     /// What there was, or is, in a graph.
     Time,
     Schema,
+    /// What is about one job.
+    Job,
     /// What is about graphs and users.
     Other,
 }
@@ -294,6 +294,7 @@ impl Method {
             ("Psi", _) => Self::Intersect,
             ("Time", _) => Self::Time,
             ("Schema", _) => Self::Schema,
+            ("Jobs", "GetJob" | "FollowJob" | "CancelJob") => Self::Job,
             _ => Self::Other,
         })
     }
@@ -318,7 +319,7 @@ impl Method {
         }
     }
 
-    /// Who has to answer a message, where some graphs are not on all members. On a thread that may wait.
+    /// Who has to answer a message, where graphs may have different leaders. On a thread that may wait.
     fn addressee_among_some(
         self,
         cluster: &Cluster,
@@ -331,20 +332,22 @@ impl Method {
             return Some(Addressee::Member(member));
         }
         let is_for_leader = self.is_for_leader(api, message);
-        let graph = match self {
-            Self::Run => BareRun::decode(message).map(|it| graph_of(it.options)),
-            Self::Begin => v1::BeginRequest::decode(message).map(|it| graph_of(it.options)),
-            Self::Import => v1::ImportRequest::decode(message).map(|it| match it.part {
-                Some(v1::import_request::Part::Options(options)) => options.graph,
-                _ => String::new(),
-            }),
-            Self::Time | Self::Schema => AboutGraph::decode(message).map(|it| it.graph),
-            _ => Ok("system".to_owned()),
+        let run = matches!(self, Self::Run).then(|| BareRun::decode(message).unwrap_or_default());
+        // What is wrong with a message is told by whoever answers.
+        let v1::TransactionOptions {
+            graph, impersonate, ..
+        } = match &run {
+            Some(run) => run.options.clone().unwrap_or_default(),
+            None => self.options_in(message).unwrap_or_default(),
         };
-        // What is wrong with it is told by whoever answers.
-        let graph = graph.unwrap_or_default();
-        let named = (!graph.is_empty()).then_some(&*graph);
-        let found = Targets::new(Arc::clone(&api.shared)).locate_anywhere(named, &caller.identity);
+        let [named, user] =
+            [&graph, &impersonate].map(|text| (!text.is_empty()).then_some(&**text));
+        let found = caller.acting_as(user).and_then(|identity| {
+            Targets::new(Arc::clone(&api.shared)).locate_anywhere(named, &identity)
+        });
+        if let (Some(run), Ok(Found::Here(target)), true) = (&run, &found, is_for_leader) {
+            target.recall_for(&run.query);
+        }
         match found {
             // Its data may not pass through this member, which refuses the call itself.
             Ok(found) if !api.shared.database.is_in_region_of(found.graph_name()) => None,
@@ -355,6 +358,31 @@ impl Method {
             Err(_) if is_for_leader => Some(Addressee::Leader(cluster.system())),
             _ => None,
         }
+    }
+
+    /// Which graph a message is about, and for whom, unless it is a query.
+    fn options_in(self, message: &[u8]) -> Option<v1::TransactionOptions> {
+        let graph = match self {
+            Self::Begin => return v1::BeginRequest::decode(message).ok()?.options,
+            Self::Import => match v1::ImportRequest::decode(message).ok()?.part? {
+                v1::import_request::Part::Options(options) => options.graph,
+                _ => return None,
+            },
+            Self::Time | Self::Schema => AboutGraph::decode(message).ok()?.graph,
+            Self::Job => {
+                let id = AboutId::decode(message).ok()?.id;
+                jobs::parts(&id)
+                    .map(|(_, graph, _)| graph)
+                    .filter(|graph| !graph.is_empty())
+                    .unwrap_or("system")
+                    .to_owned()
+            }
+            _ => "system".to_owned(),
+        };
+        Some(v1::TransactionOptions {
+            graph,
+            ..Default::default()
+        })
     }
 
     /// Whether only the leader can answer a message.
@@ -438,7 +466,7 @@ impl Method {
                     AtStake::commit(cluster, api::tag_of(&commit.transaction_id)),
                 )
             }
-            Self::Other => (None, AtStake::Untagged),
+            Self::Job | Self::Other => (None, AtStake::Untagged),
             // An import or a run that is begun again goes on.
             Self::Import | Self::Intersect => (None, AtStake::Repeatable),
             _ => (None, AtStake::Nothing),

@@ -148,7 +148,7 @@ fn run(database: Open, tiering: Arc<Tiering>) -> Procedure {
         needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, sink| {
             let (database, name) = (database.get()?, name_in(arguments));
-            let graph = database.graph(name).map_err(failed)?;
+            let graph = database.recalled_graph(name).map_err(failed)?;
             let mut policies = database.tier_policies().map_err(failed)?.into_iter();
             let policy = policies.find(|policy| *policy.graph == *name && policy.store.is_some()).ok_or_else(|| {
                 RuntimeError::argument(format!("the graph `{name}` has no store for cold history; give it one with `retention set --store`"))

@@ -250,7 +250,7 @@ fn is_set(options: &Map, name: &str) -> Result<bool, QueryError> {
 /// The record of the erasure that a call asks for, as one that is deferred.
 fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
     let (info, text) = (call.graph()?, call.arguments.text(1)?);
-    let graph = call.database.graph(&info.name).map_err(failed)?;
+    let graph = call.database.recalled_graph(&info.name).map_err(failed)?;
     let limit = match options.get("atMost") {
         None => ELEMENTS,
         Some(Value::Int(limit)) if (1..=ELEMENTS_MAX as i64).contains(limit) => *limit as usize,

@@ -161,7 +161,7 @@ fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         authority?,
         call.options(3, &["query", "parameters", "from", "to"])?,
     );
-    let graph = database.graph(&info.name).map_err(failed)?;
+    let graph = database.recalled_graph(&info.name).map_err(failed)?;
     if !(database.leads() && graph.is_leading()) {
         return Err(refused(
             "a hold is placed at the member that leads the cluster, on a graph that this member holds",

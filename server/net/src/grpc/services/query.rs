@@ -51,6 +51,9 @@ impl Query for Api {
         self.stream(&called, CancelToken::new(), move |api, responses| {
             let bookmarks = terms.bookmarks.clone();
             let (target, mut options, identity) = api.target_of(&call, &graph, terms)?;
+            target
+                .check_leader_for(text.full(), &options)
+                .map_err(|failure| status::of(&failure))?;
             let floor = Floor::of(&target.graph, &bookmarks);
             options.cancel = Some(responses.cancel().clone());
             if let Some(span) = api.span(&call, &target, &identity) {

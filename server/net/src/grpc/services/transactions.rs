@@ -298,6 +298,10 @@ impl Transactions for Api {
                 return Err(over(&id));
             };
             let entry = &taken.entry;
+            entry
+                .target
+                .check_leader_for(text.full(), open.options())
+                .map_err(|failure| status::of(&failure))?;
             let wanted = entry.wanted;
             let rest = entry
                 .deadline
