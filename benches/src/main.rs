@@ -98,6 +98,7 @@ fn run_cluster(settings: &cluster::Settings) -> anyhow::Result<()> {
     let report = match (settings.graphs, settings.beside) {
         (Some(graphs), _) => cluster::with_graphs(settings, graphs)?,
         (_, Some(nodes)) => cluster::beside_work(settings, nodes)?,
+        _ if settings.leaders => cluster::spread_leaders(settings)?,
         _ => cluster::run(settings)?.to_string(),
     };
     Ok(write!(io::stdout(), "{report}")?)

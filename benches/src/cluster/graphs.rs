@@ -123,7 +123,7 @@ fn measure(
     Ok(figures)
 }
 
-/// The seconds until the second member leads all graphs, which were just in use.
+/// The seconds until the first member has handed on all its graphs, which were just in use.
 fn transfer(servers: &Servers, names: &[String]) -> anyhow::Result<f64> {
     let mut client = servers.connect(0)?;
     for name in names {
@@ -138,9 +138,8 @@ fn transfer(servers: &Servers, names: &[String]) -> anyhow::Result<f64> {
     )?;
     loop {
         client.ask(Run {
-            query:
-                "CALL cluster.graphs() YIELD leader WHERE coalesce(leader, 0) <> 2 RETURN leader"
-                    .to_owned(),
+            query: "CALL cluster.graphs() YIELD leader WHERE coalesce(leader, 1) = 1 RETURN leader"
+                .to_owned(),
             extra: Extra {
                 mode: Mode::Read,
                 database: Some("system".to_owned()),

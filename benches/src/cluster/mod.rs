@@ -7,6 +7,7 @@
 mod beside;
 mod etcd;
 mod graphs;
+mod leaders;
 mod servers;
 
 use std::fmt;
@@ -22,6 +23,7 @@ use retrograph_bolt::message::request::Mode;
 
 pub use beside::beside_work;
 pub use graphs::with_graphs;
+pub use leaders::spread_leaders;
 
 /// Measures writes or reads at servers that are started for it.
 #[derive(Clone, Debug, Parser)]
@@ -47,6 +49,9 @@ pub struct Settings {
     /// Measures small statements beside work on so many nodes, in place of many clients.
     #[arg(long, value_name = "NODES", conflicts_with_all = ["clients", "reads", "seconds", "graphs"])]
     pub beside: Option<u32>,
+    /// Measures how the writes of six graphs are spread over three members, in place of many clients.
+    #[arg(long, conflicts_with_all = ["clients", "reads", "graphs", "beside"])]
+    pub leaders: bool,
 }
 
 impl Settings {
