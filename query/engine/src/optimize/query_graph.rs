@@ -95,6 +95,8 @@ pub struct Predicate {
 pub struct QueryGraph {
     /// The nodes.
     pub nodes: Vec<PatternNode>,
+    /// The nodes of the clauses before it, whose labels need no test but tell their degrees.
+    pub earlier_nodes: Vec<PatternNode>,
     /// The relationships.
     pub relationships: Vec<PatternRelationship>,
     /// Where it is made of several clauses, the place of the first relationship of each. Only those of one clause have to differ.

@@ -43,7 +43,7 @@ pub(crate) struct Consecutive {
 
 impl Binder<'_> {
     /// Adds the steps of a MATCH that is not optional.
-    pub(crate) fn push_match(&self, graph: QueryGraph, earlier: Earlier, steps: &mut Steps) {
+    pub(crate) fn push_match(&self, mut graph: QueryGraph, earlier: Earlier, steps: &mut Steps) {
         let clauses = steps.take_matches(steps.steps.len(), &graph, self.rules.edition);
         let mut clauses = clauses.unwrap_or_else(|| {
             Box::new(Consecutive {
@@ -58,6 +58,9 @@ impl Binder<'_> {
                 number: None,
             })
         });
+        if self.rules.edition >= Edition::Clauses {
+            graph.earlier_nodes.clone_from(&clauses.graph.nodes);
+        }
         clauses.push(self.solve(&graph, earlier, steps.rows), steps);
         self.join(clauses, graph, earlier, steps);
     }

@@ -18,7 +18,8 @@ const SCATTERED_NODES_MIN: f64 = 100_000.0;
 
 impl Solver<'_> {
     fn labels_of(&self, slot: Slot) -> &[LabelToken] {
-        let node = self.graph.nodes.iter().find(|node| node.slot == slot);
+        let mut nodes = self.graph.nodes.iter().chain(&self.graph.earlier_nodes);
+        let node = nodes.find(|node| node.slot == slot && !node.labels.is_empty());
         node.map_or(&[], |node| &node.labels)
     }
 

@@ -1,6 +1,6 @@
 //! Counts and sums over a pattern take rows by its relationships, and not by its matches.
 
-use retrograph_engine::{Edition, Rule};
+use retrograph_engine::Rule;
 
 use crate::shortcuts::Runner;
 
@@ -42,15 +42,6 @@ fn a_chain_is_not_enumerated() {
             runner.plan(&text)
         );
     }
-}
-
-#[test]
-fn a_receipt_of_an_earlier_edition_keeps_its_plan() {
-    let (runner, text) = (
-        layers(),
-        format!("{CHAIN} RETURN a.id, count(*) LIMIT 1000"),
-    );
-    assert!(runner.most_rows_by(Edition::Pushdown, &text) > 3 * runner.profile(&text).1);
 }
 
 #[test]

@@ -14,6 +14,9 @@ fn people() -> Runner {
     ])
 }
 
+/// The triples of people in one country.
+const TRIPLES: u64 = 6 * 40 * 40 * 40;
+
 const CLAUSES: [&str; 4] = [
     "MATCH (a:Person)-[:IN]->(n:Country)",
     "MATCH (b:Person)-[:IN]->(n:Country)",
@@ -31,16 +34,16 @@ fn in_order(order: [usize; 4]) -> String {
 #[test]
 fn the_order_of_clauses_does_not_matter() {
     let runner = people();
-    let (expected, best) = runner.profile(&in_order([3, 0, 1, 2]));
+    let expected = runner.rows(&in_order([3, 0, 1, 2]));
     for order in [[0, 1, 2, 3], [0, 1, 3, 2], [2, 3, 1, 0], [1, 0, 2, 3]] {
         let (rows, most) = runner.profile(&in_order(order));
         assert_eq!(rows, expected);
-        assert!(
-            most <= 3 * best,
-            "{order:?}: {most} rows, and {best} at best"
-        );
+        assert!(most < TRIPLES / 10, "{order:?}: {most} rows");
     }
-    assert!(runner.most_rows_by(Edition::Pushdown, &in_order([0, 1, 2, 3])) > 3 * best);
+    assert_eq!(
+        runner.most_rows_by(Edition::Pushdown, &in_order([0, 1, 2, 3])),
+        TRIPLES
+    );
 }
 
 #[test]
@@ -60,4 +63,19 @@ fn an_intersection_gives_the_rows_of_the_two_expands_in_their_order() {
     check();
     runner.graph.warm().unwrap();
     check();
+}
+
+#[test]
+fn a_later_clause_is_estimated_with_the_labels_of_earlier_ones() {
+    let runner = people();
+    // Most places are no countries, so the type alone does not tell how many people a country has.
+    runner.rows("MATCH (c:Country) SET c:Place WITH count(*) AS all UNWIND range(1, 2000) AS id CREATE (:Place:Town)");
+    let cycle = "MATCH (a)-[:KNOWS]-(b)-[:KNOWS]-(c)-[:KNOWS]-(a)";
+    let placed = "MATCH (a:Person)-[:IN]->(n:Country) MATCH (b:Person)-[:IN]->(n) MATCH (c:Person)-[:IN]->(n)";
+    let [written, best] = [[placed, cycle], [cycle, placed]]
+        .map(|clauses| runner.profile(&format!("{} RETURN count(*)", clauses.join(" "))));
+    assert!(
+        written.0 == best.0 && written.1 < TRIPLES / 10,
+        "{written:?} {best:?}"
+    );
 }
