@@ -67,7 +67,7 @@ let region = cluster.database().region_of(state.id).map_or(Value::Null, Value::S
         on_member(
             cluster,
             "cluster.transferLeader",
-            "Has another member lead all graphs.",
+            "Has another member lead the cluster, and the graphs that its present leader leads.",
             |cluster, member, _| cluster.transfer(member),
         ),
         on_member(
