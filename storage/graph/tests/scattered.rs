@@ -173,3 +173,38 @@ fn a_batch_that_finds_no_pages_reads_their_blocks_in_bulk() {
     let rows = Reads::of_thread().rows - before;
     assert!(rows < 10_000, "{rows} rows were read");
 }
+
+#[test]
+fn a_batch_does_not_read_all_relationships_of_hubs_for_a_few() {
+    let graph = Graph::in_memory().unwrap();
+    let transaction = graph.begin(Isolation::Snapshot);
+    let [rare, common] = ["RARE", "COMMON"].map(|name| transaction.type_id(name).unwrap());
+    let nodes =
+        Vec::from_iter((0..300).map(|_| transaction.create_node(SEQ, &[], vec![]).unwrap()));
+    for pair in nodes.windows(2) {
+        for type_id in [rare].into_iter().chain([common; 100]) {
+            transaction
+                .create_relationship(SEQ, type_id, pair[0], pair[1], vec![])
+                .unwrap();
+        }
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    graph.clear_images();
+    let (read, mut found, before) = (
+        graph.read_latest(),
+        Expansion::default(),
+        Reads::of_thread().rows,
+    );
+    read.expand_batch(
+        &nodes,
+        Some(Direction::Outgoing),
+        &[rare],
+        false,
+        usize::MAX,
+        &mut found,
+    )
+    .unwrap();
+    assert_eq!(found.neighbours, nodes[1..]);
+    let rows = Reads::of_thread().rows - before;
+    assert!(rows < 10_000, "{rows} rows were read");
+}

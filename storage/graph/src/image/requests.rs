@@ -133,6 +133,14 @@ impl Shared {
             return;
         }
         *misses = 0;
+        drop(requests);
+        // The page has all types of relationships, of which the reader may need few.
+        if let What::Adjacency(_, block) = what
+            && self.scanner().has_hubs(block).unwrap_or(true)
+        {
+            return;
+        }
+        let mut requests = self.requests.lock();
         let place = requests
             .queue
             .iter()

@@ -135,6 +135,21 @@ impl Scanner<'_> {
         Ok(self.ended_versions(space, block)?.valid())
     }
 
+    /// Whether the first nodes of a block have so many relationships that a pass over the block costs more than a seek for each node.
+    pub fn has_hubs(&self, block: u64) -> Result<bool> {
+        const NODES: u64 = 16;
+        const ROWS_MAX: usize = 512;
+        let [lower, upper] = [0, NODES].map(|local| (block * BLOCK_IDS + local).to_be_bytes());
+        let mut cursor = self.store.scan(Family::Adjacency, &lower, &upper, false)?;
+        for _ in 0..ROWS_MAX {
+            if !cursor.valid() {
+                break;
+            }
+            cursor.next();
+        }
+        Ok(cursor.valid())
+    }
+
     pub(super) fn history(&self) -> History<'_> {
         History::hot(self.store)
     }
