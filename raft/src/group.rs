@@ -142,6 +142,8 @@ pub struct ReplicatedGroup {
     proposals: Arc<Proposals>,
     failure: Arc<Failure>,
     receiver: Receiver,
+    /// Those who wait for each leader. A former leader that does not answer must not delay the questions to its successor.
+    confirmations: parking_lot::Mutex<BTreeMap<MemberId, Confirmation>>,
     network: Network,
     member: MemberId,
     options: GroupOptions,
@@ -246,6 +248,7 @@ impl ReplicatedGroup {
                 confirmation: Confirmation::default(),
                 network: network.clone(),
             },
+            confirmations: parking_lot::Mutex::default(),
             network,
             raft,
             state,

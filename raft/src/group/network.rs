@@ -19,7 +19,7 @@ use openraft::{BasicNode, Raft, RaftNetworkFactory, RaftNetworkV2};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::confirmation::Confirmation;
+use super::confirmation::{Confirmation, ask_majority};
 use super::image::{Image, ImageFiles, Incoming};
 use super::log::GroupRows;
 use super::machine::{Machine, blocking};
@@ -481,7 +481,7 @@ impl Receiver {
 
     /// The last entry that may have been acknowledged, once a majority has confirmed that this member leads.
     pub(crate) async fn read_index(&self) -> Result<LogPosition, ReadError> {
-        self.confirmation.ask(&self.raft).await
+        self.confirmation.ask(ask_majority(self.raft.clone())).await
     }
 
     async fn incoming<T: Send + 'static>(

@@ -1,14 +1,16 @@
 //! Reads that see everything acknowledged before they began, on any member.
 
 use super::ReplicatedGroup;
+use super::confirmation::Confirmed;
+use super::network::Network;
 use crate::transport::{Peer, Request, Response};
-use crate::types::{LogIndex, LogPosition, MemberId};
+use crate::types::{LogIndex, MemberId};
 
 impl ReplicatedGroup {
     /// Waits until this member's state has everything that was acknowledged anywhere before the call. Returns up
     /// to which entry that is.
     ///
-    /// The leader asks a majority whether it still leads; another member asks the leader.
+    /// The leader asks a majority whether it still leads; another member asks the leader. Concurrent calls share these messages.
     ///
     /// # Errors
     /// There is no leader that a majority follows, it cannot be reached, or this member does not get its entries in
@@ -27,24 +29,29 @@ impl ReplicatedGroup {
         Ok(index)
     }
 
-    async fn ask_read_index(&self, leader: MemberId) -> Result<LogPosition, ReadError> {
+    async fn ask_read_index(&self, leader: MemberId) -> Confirmed {
         let membership = self.membership();
         let node = membership.get_node(&leader.0);
         let peer = Peer {
             member: leader,
             address: node.map(|node| node.addr.clone()).unwrap_or_default(),
         };
-        match self.network.call(peer, Request::ReadIndex).await {
-            Ok(Response::ReadIndex(position)) => Ok(position),
-            Ok(Response::Refused { reason }) => Err(ReadError::Unconfirmed { reason }),
-            Ok(response) => Err(ReadError::Unconfirmed {
-                reason: format!("member {leader} answered {response:?}"),
-            }),
-            Err(error) => Err(ReadError::Unconfirmed {
-                reason: error.to_string(),
-            }),
-        }
+        let confirmation = self.confirmations.lock().entry(leader).or_default().clone();
+        confirmation
+            .ask(ask_leader(self.network.clone(), peer))
+            .await
     }
+}
+
+async fn ask_leader(network: Network, peer: Peer) -> Confirmed {
+    let leader = peer.member;
+    let reason = match network.call(peer, Request::ReadIndex).await {
+        Ok(Response::ReadIndex(position)) => return Ok(position),
+        Ok(Response::Refused { reason }) => reason,
+        Ok(response) => format!("member {leader} answered {response:?}"),
+        Err(error) => error.to_string(),
+    };
+    Err(ReadError::Unconfirmed { reason })
 }
 
 /// It is not known whether the state of this member has everything.
