@@ -208,3 +208,35 @@ fn a_batch_does_not_read_all_relationships_of_hubs_for_a_few() {
     let rows = Reads::of_thread().rows - before;
     assert!(rows < 10_000, "{rows} rows were read");
 }
+
+#[test]
+fn one_pass_over_a_block_yields_the_pages_of_both_directions() {
+    let mut options = GraphOptions::default();
+    options.images.background = false;
+    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
+    let transaction = graph.begin(Isolation::Snapshot);
+    let type_id = transaction.type_id("T").unwrap();
+    let nodes =
+        Vec::from_iter((0..100).map(|_| transaction.create_node(SEQ, &[], vec![]).unwrap()));
+    for pair in nodes.windows(2) {
+        transaction
+            .create_relationship(SEQ, type_id, pair[0], pair[1], vec![])
+            .unwrap();
+    }
+    transaction.commit(CommitInfo::default()).unwrap();
+    graph.clear_images();
+    let neighbours = |direction| {
+        let mut found = Expansion::default();
+        let read = graph.read_latest();
+        read.expand_batch(&nodes, Some(direction), &[], false, usize::MAX, &mut found)
+            .unwrap();
+        found.neighbours
+    };
+    for _ in 0..3 {
+        assert_eq!(neighbours(Direction::Outgoing), nodes[1..]);
+    }
+    graph.build_images().unwrap();
+    let before = Reads::of_thread().rows;
+    assert_eq!(neighbours(Direction::Incoming), nodes[..99]);
+    assert_eq!(Reads::of_thread().rows, before);
+}

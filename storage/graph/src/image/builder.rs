@@ -300,7 +300,7 @@ impl Shared {
         }
         let directory = &self.adjacency[direction as usize];
         match when {
-            When::Present => self.present_adjacency(block, &[direction]),
+            When::Present => self.missed_adjacency(block, direction),
             When::Interval => self.interval(
                 What::Adjacency(direction, block),
                 directory,
@@ -316,6 +316,21 @@ impl Shared {
                 Ok(())
             }
         }
+    }
+
+    /// Builds the page of the present for one direction of a block. A pass over the rows reads both directions, so it yields the other
+    /// page too if that is missing and there is memory to spare.
+    fn missed_adjacency(&self, block: u64, direction: Direction) -> Result<()> {
+        let other = What::Adjacency(direction.reverse(), block);
+        let is_both = self.options.memory.has_spare()
+            && !self.adjacency.iter().any(|of| of.has_present(block))
+            && self.requests.lock().claim(other);
+        if !is_both {
+            return self.present_adjacency(block, &[direction]);
+        }
+        let built = self.present_adjacency(block, &Direction::ALL);
+        self.requests.lock().built(other, When::Present);
+        built
     }
 
     /// Builds the pages of the present for some directions of a block: from those there are, else from one pass over its rows.

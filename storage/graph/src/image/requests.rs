@@ -141,11 +141,7 @@ impl Shared {
             return;
         }
         let mut requests = self.requests.lock();
-        let place = requests
-            .queue
-            .iter()
-            .position(|(what, when, _)| (*what, *when) == key);
-        match place.and_then(|place| requests.queue.remove(place)) {
+        match requests.take_queued(what) {
             Some(request) => {
                 drop(requests);
                 // A failure of the store is for the read to report, which goes on without the page.
@@ -321,6 +317,18 @@ impl Requests {
     /// Notes that a page is not being built any more.
     pub fn built(&mut self, what: What, when: When) {
         self.queued.remove(&(what, when));
+    }
+
+    /// Takes the request for a page of the present out of the queue.
+    fn take_queued(&mut self, page: What) -> Option<(What, When, Version)> {
+        let mut queued = self.queue.iter();
+        let place = queued.position(|(what, when, _)| (*what, *when) == (page, When::Present))?;
+        self.queue.remove(place)
+    }
+
+    /// Notes that the caller builds a page of the present, unless another thread does. Returns whether the caller is to build it.
+    pub fn claim(&mut self, what: What) -> bool {
+        self.take_queued(what).is_some() || self.queued.insert((what, When::Present), 0).is_none()
     }
 
     /// Lets no page be got from a source for being missed for so much longer.
