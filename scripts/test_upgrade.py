@@ -158,16 +158,18 @@ class Cluster:
         return leader
 
     def await_leader(self, leader: Member) -> None:
-        """Waits until this member leads the cluster and every graph."""
+        """Waits until this member leads the cluster and the busy graph, and every other graph has a leader that runs."""
 
         def leads() -> bool:
             try:
-                rows = self.ask(leader, "CALL cluster.graphs() YIELD leader RETURN DISTINCT leader")
+                rows = self.ask(leader, "CALL cluster.graphs() YIELD graph, leader RETURN graph, leader")
             except (DriverError, Neo4jError):
                 return False
-            return rows == [[leader.number]] and self.roles(leader).get(leader.number) == "leader"
+            running = {member.number for member in self.running()}
+            are_led = [BUSY_GRAPH, leader.number] in rows and all(number in running for _, number in rows)
+            return are_led and self.roles(leader).get(leader.number) == "leader"
 
-        wait_until(f"{leader} leads every graph", leads)
+        wait_until(f"{leader} leads, and every graph has a leader", leads)
 
     def auth(self) -> tuple[str, str]:
         name, password = self.credential.read_text().strip().split(":")
