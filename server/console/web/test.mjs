@@ -32,7 +32,7 @@ try {
     packages: 'external',
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     sourcemap: 'inline',
     loader: { '.css': 'empty' },
   });

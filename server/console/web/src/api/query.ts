@@ -127,7 +127,7 @@ async function* events(request: QueryRequest): AsyncGenerator<StreamEvent> {
   const reader = response.body.getReader();
   const splitter = new LineSplitter();
   try {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const { done, value } = await reader.read();
       for (const line of done ? splitter.finish() : splitter.push(value)) yield JSON.parse(line);
       isDone = done;
