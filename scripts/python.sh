@@ -15,13 +15,9 @@ if [ -n "${REQUIREMENTS:-}" ]; then
   locked=$(realpath "$REQUIREMENTS")
   place=$place-$(basename "$(dirname "$locked")")
 fi
-if ! cmp -s "$locked" "$place/installed"; then
-  if ! python3 -m venv --clear "$place" ||
-    ! "$place/bin/pip" install -q --disable-pip-version-check --require-hashes -r "$locked"; then
-    [ -n "$check" ] || exit 1
-    exec "$here/skips.sh" note "$check" "The Python packages of $locked cannot be installed." \
-      "Install python3 and python3-venv, and let pip reach its registry."
-  fi
-  cp "$locked" "$place/installed"
+if ! "$here/python_environment.sh" "$place" "$locked"; then
+  [ -n "$check" ] || exit 1
+  exec "$here/skips.sh" note "$check" "The Python packages of $locked cannot be installed." \
+    "Install Python $(<"$here/../.python-version") with its venv module, and let pip reach its registry."
 fi
 exec "$place/bin/python" "$@"

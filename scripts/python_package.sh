@@ -16,14 +16,10 @@ trap 'rm -rf "$place"' EXIT
 bin=$place/environment/bin
 unset PYTHONPATH
 
-install() {
-  "$bin/pip" install -q --disable-pip-version-check --no-compile "$@"
-}
-
-if ! python3 -m venv "$place/environment" || ! install --require-hashes -r "$package/tests/requirements.txt"; then
+if ! "$root/scripts/python_environment.sh" "$place/environment" "$package/tests/requirements.txt"; then
   "$root/scripts/skips.sh" note python-package \
     "The Python packages of client/python/tests/requirements.txt cannot be installed." \
-    "Install python3 (3.10 or later) and python3-venv, and let pip reach its registry."
+    "Install Python $(<"$root/.python-version") with its venv module, and let pip reach its registry."
   exit
 fi
 if [ -z "$wheel" ]; then
@@ -31,7 +27,7 @@ if [ -z "$wheel" ]; then
   (cd "$package" && "$bin/maturin" build --profile dev --auditwheel skip --interpreter "$bin/python" --out "$place/wheels")
   wheel=$(echo "$place"/wheels/*.whl)
 fi
-install --no-index "$wheel"
+"$bin/pip" install -q --disable-pip-version-check --no-index "$wheel"
 
 cp -r "$package/tests" "$root/examples/notebook" "$place"
 cd "$place"
