@@ -114,7 +114,7 @@ def report(results: dict[str, Any], asked: dict[str, list[Values]]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
     parser.add_argument("--binary", required=True, type=Path, help="the program retrograph")
-    parser.add_argument("--packages", default=Path("target/peers"), type=Path, help="where Neo4j is installed, and the data is meanwhile")
+    parser.add_argument("--packages", default=Path("target/peers"), type=Path, help="where servers are installed, and the data is meanwhile")
     everybody = [peer for peers in PEERS.values() for peer in peers]
     parser.add_argument("--beside", default=everybody, nargs="+", choices=everybody, help="whom to ask beside Retrograph")
     parser.add_argument("--people", default=100_000, type=int)
@@ -143,7 +143,7 @@ def main() -> None:
             beside, results = [peer for peer in peers if peer in options.beside], {}
             for database in [own, *beside] if beside else []:
                 print(f"{database} …", file=sys.stderr, flush=True)
-                found = run(database, [name, str(options.binary.resolve()), str(packages / "neo4j")])
+                found = run(database, [name, str(options.binary.resolve()), str(packages / database.lower())])
                 if "failed" in found:
                     print(f"{database} was not run: {found['failed']}\n")
                 else:

@@ -1,11 +1,11 @@
-"""Loads the present into a server of FalkorDB and asks it: present_falkordb.py FOLDER PROGRAM."""
+"""Loads the present into a server of FalkorDB and asks it: present_falkordb.py FOLDER PROGRAM PACKAGES."""
 import json
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 from time import perf_counter, sleep
 
-import falkordb_bin
 from asking import peak_memory, size
 from falkordb import FalkorDB
 from present_asking import ask_from_rust
@@ -16,18 +16,32 @@ from serving import free_port, running
 TRIANGLES = f"MATCH {PERSON}-[:KNOWS]->(b)-[:KNOWS]->(c)-[:KNOWS]->(a) WITH b, c RETURN count(c)"
 SHORTEST = f"MATCH {PERSON}, (b:Person {{id: $other}}) WITH shortestPath((a)-[:KNOWS*]->(b)) AS p WHERE p IS NOT NULL RETURN length(p)"
 DEGREES = "MATCH (a:Person) RETURN a.id, outDegree(a, 'KNOWS') AS degree ORDER BY degree DESC, a.id LIMIT 10"
+SERVER_LOCK = Path(__file__).parent / "falkordb-server" / "requirements.txt"
+
+
+def install(packages: Path) -> Path:
+    """Returns the folder with Redis and the module of FalkorDB."""
+    installed = packages / "installed"
+    if not installed.exists() or installed.read_bytes() != SERVER_LOCK.read_bytes():
+        shutil.rmtree(packages, ignore_errors=True)
+        # The newest wheel is labelled for Python 3.13, but its two binaries do not depend on Python.
+        wheel = ["--python-version", "3.13", "--only-binary", ":all:", "--require-hashes", "-r", str(SERVER_LOCK)]
+        subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--target", str(packages), *wheel], check=True, stdout=sys.stderr)
+        shutil.copy(SERVER_LOCK, installed)
+    return packages / "falkordb_bin" / "bin"
 
 
 def main() -> None:
     folder = Path(sys.argv[1])
+    binaries = install(Path(sys.argv[3]))
     data = folder / "falkordb"
     data.mkdir()
     for name, header in (("people", "id,name,age,city"), ("knows", "id,other,since")):
         (folder / f"falkordb_{name}.csv").write_text(f"{header}\n{(folder / f'{name}.csv').read_text()}")
     port = free_port()
-    server = [falkordb_bin.get_redis_server(), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(data)]
+    server = [str(binaries / "redis-server"), "--bind", "127.0.0.1", "--port", str(port), "--dir", str(data)]
     # A commit is on disk when it is answered.
-    server += ["--appendonly", "yes", "--appendfsync", "always", "--save", "", "--loadmodule", falkordb_bin.get_falkordb_module()]
+    server += ["--appendonly", "yes", "--appendfsync", "always", "--save", "", "--loadmodule", str(binaries / "falkordb.so")]
     begin = perf_counter()
     with running(server, port) as process:
         load = [sys.executable, "-m", "falkordb_bulk_loader.bulk_insert", "present", "-u", f"redis://127.0.0.1:{port}"]
