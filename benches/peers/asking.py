@@ -3,11 +3,9 @@ import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from time import perf_counter
-from typing import Any, TypeVar
+from typing import Any
 
 from history import Question
-
-T = TypeVar("T")
 
 # How to ask each family of questions; called with whether it is about now, the past or all time.
 Families = dict[str, Callable[[str, Question], Any]]
@@ -43,7 +41,7 @@ class Plan:
         return found
 
 
-def within_time(questions: list[T], seconds: float) -> Iterator[T]:
+def within_time[T](questions: list[T], seconds: float) -> Iterator[T]:
     """The questions until the time is over, but three of them in any case."""
     stop = perf_counter() + seconds
     for number, question in enumerate(questions):

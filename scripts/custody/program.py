@@ -32,7 +32,7 @@ class Program:
     folder: pathlib.Path
     data: str = "data"
 
-    def on(self, data: str) -> "Program":
+    def on(self, data: str) -> Program:
         return dataclasses.replace(self, data=data)
 
     def url(self, name: str) -> str:

@@ -51,7 +51,7 @@ class Graph:
     elements: list[str]
 
     @staticmethod
-    def of_export(text: str) -> "Graph":
+    def of_export(text: str) -> Graph:
         # splitlines() would also split within strings, at U+2028.
         lines = [json.loads(line, object_hook=decoded) for line in text.split("\n") if line]
         ends = {it["id"]: node(":".join(it.get("labels", [])), it.get("properties", {})) for it in lines if it["type"] == "node"}

@@ -48,7 +48,7 @@ class Answer:
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    server: "Host"
+    server: Host
 
     def do_GET(self) -> None:
         self.server.requests.append(self.path)

@@ -24,7 +24,7 @@ POLL_SECONDS = 0.02
 class Process:
     """A command in its own process group. Its output goes to files, so it never waits for a reader."""
 
-    def __init__(self, command: str, terminal: "Terminal", stdin: int = subprocess.DEVNULL) -> None:
+    def __init__(self, command: str, terminal: Terminal, stdin: int = subprocess.DEVNULL) -> None:
         self.output = terminal.new_file()
         self.errors = self.output if stdin == subprocess.DEVNULL else terminal.new_file()
         self.child = subprocess.Popen(
@@ -62,7 +62,7 @@ class Process:
 class Shell:
     """`retrograph shell` on a pseudo-terminal, so that it prints its prompts."""
 
-    def __init__(self, command: str, terminal: "Terminal") -> None:
+    def __init__(self, command: str, terminal: Terminal) -> None:
         self.keyboard, device = pty.openpty()
         terminal.cleanup.callback(os.close, self.keyboard)
         settings = termios.tcgetattr(device)

@@ -38,7 +38,7 @@ class Tenant:
     def role(self) -> str:
         return f"{self.name}_clerk"
 
-    def create(self) -> "Tenant":
+    def create(self) -> Tenant:
         name, graph = self.name, self.first_graph
         self.site.run(
             "system",

@@ -79,7 +79,7 @@ def test_both_times(db: Database) -> None:
     db.query("case", "MATCH (c:Contract) SET c.fee = 120 VALID FROM date('2025-01-01')")
     assert first is not None
     assert fee() == [120]
-    without_zone = between.astimezone(dt.timezone.utc).replace(tzinfo=None)
+    without_zone = between.astimezone(dt.UTC).replace(tzinfo=None)
     for moment in (first, np.int64(first), between, between.isoformat(), without_zone):
         assert fee(as_of=moment) == [100]
     for instant in ("2024-12-31", dt.date(2024, 12, 31), dt.datetime(2024, 12, 31, 23, 59)):

@@ -58,7 +58,7 @@ PARAMETERS = [
     *(Duration(months=-14, days=3, seconds=-5, nanoseconds=-7), Duration(nanoseconds=-1), [Duration(days=1)]),
     *(CartesianPoint((1.0, 2.0)), CartesianPoint((1.0, 2.0, 3.0)), WGS84Point((5.3, 60.4)), WGS84Point((5.3, 60.4, 1.0))),
     *(dt.date(2026, 1, 10), dt.time(1, 2, 3, 4), dt.time(1, 2, tzinfo=pytz.FixedOffset(-180))),
-    *(dt.datetime(2026, 1, 10, 1, 2, 3, 4), dt.datetime(2026, 1, 10, tzinfo=dt.timezone.utc)),
+    *(dt.datetime(2026, 1, 10, 1, 2, 3, 4), dt.datetime(2026, 1, 10, tzinfo=dt.UTC)),
     *(BERLIN.localize(dt.datetime(2026, 10, 25, 2, 30), is_dst=is_summer) for is_summer in (True, False)),
     *(dt.timedelta(days=2, microseconds=5), dt.timedelta(microseconds=-1)),
     *(np.bool_(True), np.int8(-3), np.uint64(7), np.float32(0.1), np.float64(0.1), np.str_("a")),

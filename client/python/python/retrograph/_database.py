@@ -1,7 +1,5 @@
 """Databases and transactions."""
 
-from __future__ import annotations
-
 import contextlib
 import datetime as dt
 import math

@@ -112,7 +112,7 @@ def _plain(pyarrow: Any, value: Any) -> Any:
     if isinstance(value, Time) and value.tzinfo is not None:
         return value.iso_format()
     if isinstance(value, DateTime) and value.tzinfo is not None:
-        return value.to_native().astimezone(dt.timezone.utc)
+        return value.to_native().astimezone(dt.UTC)
     return value.to_native() if isinstance(value, (Date, Time, DateTime)) else value
 
 

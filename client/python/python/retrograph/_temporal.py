@@ -56,7 +56,7 @@ def read_datetime(text: str) -> DateTime:
     at = dt.datetime(year, month, day_of_month, int(hour), int(minute), int(second or 0))
     if offset:
         # The way through UTC picks the right one of the two hours when clocks go back.
-        at = (at - dt.timedelta(seconds=_offset_seconds(offset))).replace(tzinfo=dt.timezone.utc)
+        at = (at - dt.timedelta(seconds=_offset_seconds(offset))).replace(tzinfo=dt.UTC)
         at = at.astimezone(pytz.timezone(name) if name else _fixed_zone(offset))
     return DateTime(at.year, at.month, at.day, at.hour, at.minute, at.second, _fraction(fraction), at.tzinfo)
 
