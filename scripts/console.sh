@@ -4,7 +4,7 @@
 #   scripts/console.sh build   writes server/console/dist, which the program embeds
 #   scripts/console.sh lint    checks format, lints and types, and that dist is what the sources give
 #
-# Both need Node.js 20 or newer with npm. Without them or the packages, `build` fails and `lint` is reported as skipped.
+# Both need Node.js 26 or newer with npm. Without them or the packages, `build` fails and `lint` is reported as skipped.
 set -euo pipefail
 [[ $# -eq 1 && ($1 == build || $1 == lint) ]] || { echo "usage: $0 build | lint" >&2; exit 2; }
 action=$1
@@ -18,8 +18,8 @@ lacks() {
   exit 1
 }
 
-if ! command -v npm >/dev/null || ! node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'; then
-  lacks "Node.js 20 or newer, or npm, is missing." "Install Node.js 20 or newer, with npm."
+if ! command -v npm >/dev/null || ! node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)'; then
+  lacks "Node.js 26 or newer, or npm, is missing." "Install Node.js 26 or newer, with npm."
 fi
 
 # npm writes this file when it has installed everything.

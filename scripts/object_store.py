@@ -27,7 +27,7 @@ from email.utils import formatdate
 from pathlib import Path
 
 SEAWEEDFS = "4.18"
-AZURITE = "3.35.0"
+AZURITE = "3.38.0"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "retrograph"
 USER = "test"
 SECRET = base64.b64encode(b"only for tests on this machine").decode()

@@ -3,8 +3,8 @@
 #
 #   scripts/test_console.sh PROGRAM
 #
-# As root on Debian, the script installs Chromium and Node.js if they are missing. If a tool or a package cannot be had, it
-# reports the tests as skipped.
+# As root on Debian, the script installs Chromium if it is missing. If a tool or a package cannot be had, it reports the
+# tests as skipped.
 set -euo pipefail
 [ $# -eq 1 ] || { echo "usage: $0 PROGRAM" >&2; exit 2; }
 [ -x "$1" ] || { echo "console tests: $1 is not a program. Build it with make build." >&2; exit 2; }
@@ -19,20 +19,16 @@ skip() {
 
 has_chromium() { command -v chromium >/dev/null || command -v chromium-browser >/dev/null; }
 
-missing=()
-has_chromium || missing+=(chromium fonts-liberation)
-command -v node >/dev/null || missing+=(nodejs)
-command -v npm >/dev/null || missing+=(npm)
-if ((${#missing[@]})) && command -v apt-get >/dev/null && [ "$(id -u)" = 0 ]; then
-  echo "console tests: installing ${missing[*]}" >&2
+if ! has_chromium && command -v apt-get >/dev/null && [ "$(id -u)" = 0 ]; then
+  echo "console tests: installing Chromium" >&2
   # One source that does not answer fails the update, though the others may have all that is needed.
   apt-get update -qq >&2 || true
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2 || true
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends chromium fonts-liberation >&2 || true
 fi
 
 has_chromium || skip "Chromium is missing." "Install the package chromium."
-command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' ||
-  skip "Node.js 20 or newer, or npm, is missing." "Install Node.js 20 or newer, with npm."
+command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' ||
+  skip "Node.js 26 or newer, or npm, is missing." "Install Node.js 26 or newer, with npm."
 
 # npm writes this file when it has installed everything.
 if [ ! node_modules/.package-lock.json -nt package-lock.json ]; then

@@ -14,8 +14,8 @@ skip() {
   exit 0
 }
 
-command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' ||
-  skip "Node.js 20 or newer, or npm, is missing." "Install Node.js 20 or newer, with npm."
+command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' ||
+  skip "Node.js 26 or newer, or npm, is missing." "Install Node.js 26 or newer, with npm."
 mkdir -p "$place"
 cp scripts/query_api/{package.json,package-lock.json,client.test.mjs} "$place"
 if ! cmp -s "$place/package-lock.json" "$place/installed"; then

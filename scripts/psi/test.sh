@@ -16,18 +16,14 @@ skip() {
   exit 0
 }
 
-missing=()
-command -v node >/dev/null || missing+=(nodejs)
-command -v npm >/dev/null || missing+=(npm)
-command -v openssl >/dev/null || missing+=(openssl)
-if ((${#missing[@]})) && command -v apt-get >/dev/null && [ "$(id -u)" = 0 ]; then
-  echo "psi: installing ${missing[*]}" >&2
+if ! command -v openssl >/dev/null && command -v apt-get >/dev/null && [ "$(id -u)" = 0 ]; then
+  echo "psi: installing openssl" >&2
   # One source that does not answer fails the update, though the others may have all that is needed.
   apt-get update -qq >&2 || true
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >&2 || true
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends openssl >&2 || true
 fi
-command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' ||
-  skip "Node.js 20 or newer, or npm, is missing." "Install Node.js 20 or newer, with npm."
+command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' ||
+  skip "Node.js 26 or newer, or npm, is missing." "Install Node.js 26 or newer, with npm."
 command -v openssl >/dev/null || skip "openssl is missing." "Install openssl."
 
 mkdir -p "$place"
