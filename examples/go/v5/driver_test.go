@@ -128,8 +128,7 @@ func TestThePast(t *testing.T) {
 func TestErrorsHaveTheirCodes(t *testing.T) {
 	ctx, driver := connect(t)
 	_, err := neo4j.ExecuteQuery(ctx, driver, "RETURN", nil, neo4j.EagerResultTransformer)
-	var failure *neo4j.Neo4jError
-	if !errors.As(err, &failure) || failure.Code != "Neo.ClientError.Statement.SyntaxError" {
+	if failure, ok := errors.AsType[*neo4j.Neo4jError](err); !ok || failure.Code != "Neo.ClientError.Statement.SyntaxError" {
 		t.Errorf("wrong error: %v", err)
 	}
 }

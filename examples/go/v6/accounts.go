@@ -41,8 +41,8 @@ func main() {
 
 	// Errors have codes that stay the same when messages change.
 	_, err = neo4j.ExecuteQuery(ctx, driver, "CREATE (:Account {id: 'A-1'})", nil, neo4j.EagerResultTransformer)
-	var failure *neo4j.Neo4jError
-	expect(errors.As(err, &failure))
+	failure, ok := errors.AsType[*neo4j.Neo4jError](err)
+	expect(ok)
 	fmt.Printf("a second A-1: %s\n", failure.Code)
 	expect(failure.Code == "Neo.ClientError.Schema.ConstraintValidationFailed")
 }

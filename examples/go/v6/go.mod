@@ -1,5 +1,5 @@
 module retrograph/examples/v6
 
-go 1.24
+go 1.27
 
-require github.com/neo4j/neo4j-go-driver/v6 v6.1.0
+require github.com/neo4j/neo4j-go-driver/v6 v6.4.0

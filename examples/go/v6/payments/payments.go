@@ -47,7 +47,7 @@ func main() {
 // Whom the driver asks for a routing table if the address of BOLT_URI does not answer.
 func members(address config.ServerAddress) []config.ServerAddress {
 	var found []config.ServerAddress
-	for _, member := range strings.Fields(os.Getenv("MEMBERS")) {
+	for member := range strings.FieldsSeq(os.Getenv("MEMBERS")) {
 		found = append(found, &url.URL{Host: member})
 	}
 	return append(found, address)
@@ -65,7 +65,7 @@ func pay(ctx context.Context, driver neo4j.Driver, id string) error {
 
 // Whether the payment may have taken place: the connection broke, or the server cannot tell.
 func isUnknown(err error) bool {
-	var failure *neo4j.Neo4jError
+	failure, ok := errors.AsType[*neo4j.Neo4jError](err)
 	return neo4j.IsConnectivityError(err) ||
-		errors.As(err, &failure) && failure.Code == "Neo.DatabaseError.Transaction.TransactionCommitFailed"
+		ok && failure.Code == "Neo.DatabaseError.Transaction.TransactionCommitFailed"
 }
