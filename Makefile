@@ -223,8 +223,8 @@ duckdb: test-programs #> Have DuckDB rebuild past states from a Parquet export, 
 	REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh --or-skip duckdb scripts/parquet/check_duckdb.py \
 		$(TARGET)/debug/retrograph
 
-spark: test-programs #> Run PageRank and connected components in Spark on a Parquet export (takes Java 17 and Maven)
-	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven and Java 17 or later."; \
+spark: test-programs #> Run PageRank and connected components in Spark on a Parquet export (takes Java 25 and Maven)
+	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven 3.10 and Java 25, or later."; \
 	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark scripts/parquet/check_spark.py \
 		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
 
@@ -247,7 +247,7 @@ docs-commands: test-programs #> Run the commands of the README and the guides, a
 anchor: #> Check and build retrograph-anchor, which is outside of the workspace
 	cd storage/anchor && $(CARGO) fmt --check && $(CARGO) clippy --locked --all-targets -- -D warnings && $(CARGO) test --locked
 
-neo4j: build #> Copy a real Neo4j and compare every element (takes a JDK from 17 on, Maven and Python)
+neo4j: build #> Copy a real Neo4j and compare every element (takes JDK 25, Maven and Python)
 	scripts/python.sh scripts/test_neo4j_import.py --binary $(TARGET)/release/retrograph
 
 .PHONY: upgrade

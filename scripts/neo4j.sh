@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Starts a real Neo4j beside ours, for comparisons: neo4j.sh PORT FOLDER. It takes a JDK from 17 on, Maven and
+# Starts a real Neo4j beside ours, for comparisons: neo4j.sh PORT FOLDER. It takes JDK 25, Maven 3.10 and
 # 1.5 GB of memory, listens on the loopback address only, asks nobody for a password, and forgets its data.
 set -euo pipefail
 port=$1

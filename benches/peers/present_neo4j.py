@@ -27,7 +27,7 @@ def install(packages: Path) -> str:
     installed = packages / "installed.xml"
     if not installed.exists() or installed.read_bytes() != PROJECT.read_bytes():
         if not (shutil.which("mvn") and shutil.which("java")):
-            sys.exit("Neo4j takes a JDK from 17 on and Maven")
+            sys.exit("Neo4j needs JDK 25 and Maven 3.10, or newer")
         copy = ["dependency:copy-dependencies", f"-DoutputDirectory={packages}"]
         subprocess.run(["mvn", "-q", "-B", "-f", str(PROJECT), *copy], check=True, stdout=sys.stderr)
         shutil.copy(PROJECT, installed)

@@ -3,7 +3,7 @@
 
     REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh scripts/parquet/check_spark.py target/debug/retrograph JARS
 
-It needs Java 17 or later. Maven fetches GraphFrames into the folder JARS.
+It needs Java 25 or later. Maven fetches GraphFrames into the folder JARS.
 """
 import collections
 import math

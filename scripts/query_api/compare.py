@@ -3,7 +3,7 @@
 
     scripts/query_api/compare.py target/debug/retrograph
 
-It needs Maven and Java 21 or newer. Identifiers, times, the wording of messages and the operators of plans are not
+It needs Maven 3.10 and Java 25 or newer. Identifiers, times, the wording of messages and the operators of plans are not
 compared (exchange.py). Any other difference fails the check unless DELIBERATE lists it, and so does a listed difference
 that no longer exists.
 """

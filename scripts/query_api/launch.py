@@ -14,7 +14,7 @@ from typing import NoReturn
 from exchange import GRAPH, Client, Request
 
 HERE = pathlib.Path(__file__).resolve().parent
-JAVA_VERSION_MIN = 21
+JAVA_VERSION_MIN = 25
 START_SECONDS_MAX = 300
 
 # The settings that are turned off here would make Neo4j report its usage or announce itself on the network.
@@ -52,7 +52,7 @@ def install_neo4j() -> pathlib.Path:
     wanted, installed = (HERE / "pom.xml").read_text(), place / "installed"
     if not installed.exists() or installed.read_text() != wanted:
         if not shutil.which("mvn"):
-            skip("mvn is missing.", "Install Maven.")
+            skip("mvn is missing.", "Install Maven 3.10 or newer.")
         shutil.rmtree(place, ignore_errors=True)
         place.mkdir(parents=True)
         (place / "pom.xml").write_text(wanted)

@@ -1,4 +1,5 @@
 import java.nio.file.Path;
+import org.neo4j.configuration.GraphDatabaseSettings;
 import org.neo4j.configuration.connectors.BoltConnector;
 import org.neo4j.configuration.helpers.SocketAddress;
 import org.neo4j.harness.Neo4jBuilders;
@@ -10,6 +11,7 @@ public class Neo4jServer {
     var server = Neo4jBuilders.newInProcessBuilder(Path.of(arguments[1]))
         .withDisabledServer()
         .withConfig(BoltConnector.listen_address, address)
+        .withConfig(GraphDatabaseSettings.udc_enabled, false)
         .build();
     System.out.println("listening on " + server.boltURI());
     Thread.currentThread().join();

@@ -31,7 +31,7 @@ public final class Accounts {
         this.driver = driver;
     }
 
-    public static void main(String[] arguments) {
+    static void main() {
         var auth = AuthTokens.basic(System.getenv("BOLT_USER"), System.getenv("BOLT_PASSWORD"));
         try (var driver = GraphDatabase.driver(System.getenv("BOLT_URI"), auth)) {
             driver.verifyConnectivity();
@@ -77,13 +77,13 @@ public final class Accounts {
                 .withParameters(FIRST)
                 .execute();
         execute("MATCH (a:Account {id: 'A-1'}) SET a.balance = 250");
-        var then = result.records().get(0).get("then").asString();
+        var then = result.records().getFirst().get("then").asString();
         return new Moment(then, result.summary().database().name());
     }
 
     private long readNow() {
         var result = driver.executableQuery(BALANCE).withParameters(FIRST).execute();
-        return result.records().get(0).get("balance").asLong();
+        return result.records().getFirst().get("balance").asLong();
     }
 
     private long readPast(Moment moment) {
@@ -101,7 +101,7 @@ public final class Accounts {
                 .withParameters(FIRST)
                 .withConfig(QueryConfig.builder().withDatabase(database).build())
                 .execute();
-        expect(byMetadata == result.records().get(0).get("balance").asLong());
+        expect(byMetadata == result.records().getFirst().get("balance").asLong());
         return byMetadata;
     }
 

@@ -2,7 +2,6 @@ package example;
 
 import java.net.URI;
 import java.util.Map;
-import java.util.Scanner;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -29,15 +28,13 @@ import org.neo4j.driver.net.ServerAddress;
 public final class Payments {
     private static final String UNKNOWN = "Neo.DatabaseError.Transaction.TransactionCommitFailed";
 
-    public static void main(String[] arguments) {
+    static void main() {
         var auth = AuthTokens.basic(System.getenv("BOLT_USER"), System.getenv("BOLT_PASSWORD"));
         var config = Config.builder().withResolver(Payments::members).build();
-        try (var driver = GraphDatabase.driver(System.getenv("BOLT_URI"), auth, config);
-                var lines = new Scanner(System.in)) {
-            while (lines.hasNextLine()) {
-                var id = lines.nextLine();
+        try (var driver = GraphDatabase.driver(System.getenv("BOLT_URI"), auth, config)) {
+            for (var id = IO.readln(); id != null; id = IO.readln()) {
                 pay(driver, id);
-                System.out.println(id);
+                IO.println(id);
             }
         }
     }
