@@ -25,8 +25,9 @@ each_language() {
   done
 }
 
-declare -A provider=([python3]="python3 and python3-venv" [npm]="Node.js 20 or newer, with npm" [go]=Go [mvn]=Maven
-  [javac]="a JDK, 17 or newer" [cargo]="Rust with rustup")
+declare -A provider=([python3]="Python $(<.python-version) with its venv module"
+  [npm]="Node.js 26 or newer, with npm" [go]="Go 1.27 or newer" [mvn]="Maven 3.10 or newer"
+  [javac]="JDK 25 or newer" [cargo]="Rust with rustup")
 
 # toolchain LANGUAGE COMMAND…: whether the machine has these commands.
 toolchain() {
@@ -39,24 +40,19 @@ toolchain() {
 
 # environment FOLDER: an environment with what examples/FOLDER needs, in $work/FOLDER.
 environment() {
-  local folder=$1 locked=examples/$1/requirements.txt
-  cmp -s "$locked" "$work/$folder/installed" && return
-  {
-    limited python3 -m venv --clear "$work/$folder" &&
-      limited "$work/$folder/bin/pip" install -q --require-hashes -r "$locked" &&
-      cp "$locked" "$work/$folder/installed"
-  } >"$work/$folder.log" 2>&1 || {
+  local folder=$1
+  limited scripts/python_environment.sh "$work/$folder" "examples/$folder/requirements.txt" >"$work/$folder.log" 2>&1 || {
     skip "$folder" "Its packages cannot be installed; see $work/$folder.log." \
-      "Install python3-venv, and let pip reach its registry."
+      "Install ${provider[python3]}, and let pip reach its registry."
     return 1
   }
 }
 
-# packages FOLDER NODE: the programs of examples/FOLDER with what they need, in $work/FOLDER, for this node or a later one.
+# packages FOLDER: the programs of examples/FOLDER with what they need, in $work/FOLDER.
 packages() {
   local folder=$1 place=$work/$1
-  node -e "process.exit(process.versions.node.split('.')[0] < $2 ? 1 : 0)" ||
-    { skip "$folder" "Node.js is older than $2." "Install Node.js $2 or newer."; return 1; }
+  node -e "process.exit(process.versions.node.split('.')[0] < 26 ? 1 : 0)" ||
+    { skip "$folder" "Node.js is older than 26." "Install ${provider[npm]}."; return 1; }
   mkdir -p "$place"
   cp "examples/$folder"/*.* "$place"
   cmp -s "$place/package-lock.json" "$place/installed" && return
@@ -68,7 +64,8 @@ packages() {
 # modules VERSION: what examples/go/VERSION needs.
 modules() {
   limited go -C "examples/go/$1" mod download >"$work/go-$1.log" 2>&1 ||
-    { skip "go-$1" "Its modules cannot be downloaded; see $work/go-$1.log." "Let Go reach its module proxy."; return 1; }
+    { skip "go-$1" "Its modules cannot be downloaded; see $work/go-$1.log." \
+      "Install ${provider[go]}, and let it reach its module proxy."; return 1; }
 }
 
 # classes VERSION: the programs of examples/java with this version of the driver, in $work/java-VERSION/target.
@@ -82,7 +79,8 @@ classes() {
       cat "$place.log" >&2
       result "java driver $1" failed
     else
-      skip "java-$1" "It cannot be built; see $place.log." "Install a JDK, 17 or newer, and let Maven reach its repository."
+      skip "java-$1" "It cannot be built; see $place.log." \
+        "Install ${provider[javac]} and ${provider[mvn]}, and let Maven reach its repository."
     fi
     return 1
   }

@@ -115,9 +115,11 @@ python_tools() {
     example "python driver 5, example" "${run[@]}" examples/python/accounts.py
     example "llama-index, both stores" "${run[@]}" examples/python-5/facts_llamaindex.py
   fi
+  if environment python-neomodel; then
+    example "neomodel, example" "$work/python-neomodel/bin/python" -W ignore examples/python-neomodel/people_neomodel.py
+  fi
   if environment python-tools; then
     run=("$work/python-tools/bin/python" -W ignore)
-    example "neomodel, example" "${run[@]}" examples/python-tools/people_neomodel.py
     example "langchain-neo4j, graph" "${run[@]}" examples/python-tools/papers_langchain.py
     example "neo4j-graphrag, example" "${run[@]}" examples/python-tools/reports_graphrag.py
   fi
@@ -130,11 +132,11 @@ python_tools() {
 
 javascript() {
   toolchain javascript npm || return 0
-  if packages javascript 18; then
+  if packages javascript; then
     tests "javascript driver 6, tests" node --test "$work/javascript/driver.test.mjs"
     example "javascript driver 6, example" node "$work/javascript/accounts.mjs"
   fi
-  if packages javascript-tools 20; then
+  if packages javascript-tools; then
     example "@neo4j/graphql, example" node "$work/javascript-tools/ferries_graphql.mjs"
     example "neode, example" node "$work/javascript-tools/cabins_neode.mjs"
   fi
@@ -160,7 +162,7 @@ java() {
       -keystore "$data/trusted.p12" -storepass trusted >/dev/null 2>&1
     trust=("-Djavax.net.ssl.trustStore=$data/trusted.p12" -Djavax.net.ssl.trustStorePassword=trusted)
   fi
-  for version in 6.2.1 5.28.15; do
+  for version in 6.5.0 5.28.16; do
     classes $version || continue
     place=$work/java-$version
     run=("$(type -P java)" "${trust[@]}" -cp "$place/target/classes:$place/target/dependency/*" example.Accounts)

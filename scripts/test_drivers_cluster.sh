@@ -172,7 +172,7 @@ python() {
 }
 
 javascript() {
-  toolchain javascript npm && packages javascript 18 || return 0
+  toolchain javascript npm && packages javascript || return 0
   payments javascript node "$work/javascript/payments.mjs"
   example "javascript driver 6" node "$work/javascript/accounts.mjs"
 }
@@ -184,9 +184,9 @@ golang() {
 }
 
 java() {
-  toolchain java mvn javac && classes 6.2.1 || return 0
+  toolchain java mvn javac && classes 6.5.0 || return 0
   # They do little work each: compiling well would take longer than it saves.
-  local run=("$(type -P java)" -XX:TieredStopAtLevel=1 -cp "$work/java-6.2.1/target/classes:$work/java-6.2.1/target/dependency/*")
+  local run=("$(type -P java)" -XX:TieredStopAtLevel=1 -cp "$work/java-6.5.0/target/classes:$work/java-6.5.0/target/dependency/*")
   payments java "${run[@]}" example.Payments
   example "java driver 6" "${run[@]}" example.Accounts
 }
