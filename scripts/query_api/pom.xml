@@ -8,12 +8,12 @@
     <dependency>
       <groupId>org.neo4j</groupId>
       <artifactId>neo4j</artifactId>
-      <version>2026.10.2</version>
+      <version>2026.08.1</version>
     </dependency>
     <dependency>
       <groupId>org.neo4j.app</groupId>
       <artifactId>neo4j-server</artifactId>
-      <version>2026.10.2</version>
+      <version>2026.08.1</version>
     </dependency>
   </dependencies>
   <build>
