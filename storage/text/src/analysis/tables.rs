@@ -95,19 +95,18 @@ pub fn lower_char(c: char, out: &mut String) {
 mod tests {
     use super::*;
 
-    /// The tables say what the standard library says of Unicode 17. With another compiler there is
-    /// nothing to compare with; then they stand for themselves.
+    /// The standard library follows a later version of Unicode, which has more letters and case
+    /// pairs. It must agree on those that the tables have.
     #[test]
-    fn tables_are_those_of_unicode_17() {
-        if char::UNICODE_VERSION != (17, 0, 0) {
-            return;
-        }
+    fn tables_agree_with_the_standard_library() {
         let mut found = String::new();
         for c in '\0'..=char::MAX {
-            assert_eq!(is_letter(c), c.is_alphabetic(), "{c:?}");
+            assert!(!is_letter(c) || c.is_alphabetic(), "{c:?}");
             found.clear();
             lower_char(c, &mut found);
-            assert!(found.chars().eq(c.to_lowercase()), "{c:?}");
+            if !found.chars().eq([c]) {
+                assert!(found.chars().eq(c.to_lowercase()), "{c:?}");
+            }
         }
     }
 
