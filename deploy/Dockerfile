@@ -9,7 +9,7 @@
 #   -e RETROGRAPH_TLS_KEY=/etc/retrograph/server.key retrograph
 #
 # The password of the first user: docker exec CONTAINER cat /var/lib/retrograph/data/admin.credential
-FROM rust:1.94-bookworm AS build
+FROM rust:1.100-bookworm AS build
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends clang libjemalloc-dev liblz4-dev libzstd-dev python3 \
  && rm -rf /var/lib/apt/lists/*

@@ -9,14 +9,14 @@ command -v g++ >/dev/null || missing+=(g++)
 command -v git >/dev/null || missing+=(git)
 
 if ! command -v cargo >/dev/null; then
-  echo "setup: cargo is missing. Install Rust 1.94 or newer with rustup: https://rustup.rs" >&2
+  echo "setup: cargo is missing. Install Rust 1.100 or newer with rustup: https://rustup.rs" >&2
   exit 1
 fi
 
-# An older cargo cannot read the optional file that .cargo/config.toml includes.
+# This is the `rust-version` of Cargo.toml. A much older cargo would fail on .cargo/config.toml with an unclear message.
 release=$(cd / && cargo --version | sed -E 's/^cargo [0-9]+\.([0-9]+).*/\1/')
-if [ "$release" -lt 94 ]; then
-  echo "setup: $(cd / && cargo --version) is too old. Install Rust 1.94 or newer: rustup update stable" >&2
+if [ "$release" -lt 100 ]; then
+  echo "setup: $(cd / && cargo --version) is too old. Install Rust 1.100 or newer: rustup update stable" >&2
   exit 1
 fi
 

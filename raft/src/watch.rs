@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use openraft::async_runtime::watch::{RecvError, SendError, Watch, WatchReceiver, WatchSender};
-use parking_lot::{MappedRwLockReadGuard, RwLock, RwLockReadGuard};
+use parking_lot::{MappedRecursiveRwLockReadGuard, RecursiveRwLock, RecursiveRwLockReadGuard};
 use tokio::sync::Notify;
 
 /// The kind of channel, for openraft.
@@ -15,16 +15,16 @@ pub(crate) struct Watched;
 
 struct Shared<T> {
     /// How often the value was changed, and the value.
-    current: RwLock<(u64, T)>,
+    current: RecursiveRwLock<(u64, T)>,
     changed: Notify,
     senders: AtomicUsize,
     receivers: AtomicUsize,
 }
 
 impl<T> Shared<T> {
-    fn borrow(&self) -> MappedRwLockReadGuard<'_, T> {
+    fn borrow(&self) -> MappedRecursiveRwLockReadGuard<'_, T> {
         // Whoever holds one may ask for another.
-        RwLockReadGuard::map(self.current.read_recursive(), |(_, value)| value)
+        RecursiveRwLockReadGuard::map(self.current.read(), |(_, value)| value)
     }
 }
 
@@ -78,11 +78,11 @@ impl<T> Drop for Receiver<T> {
 impl Watch for Watched {
     type Sender<T: Send + Sync> = Sender<T>;
     type Receiver<T: Send + Sync> = Receiver<T>;
-    type Ref<'a, T: Send + 'a> = MappedRwLockReadGuard<'a, T>;
+    type Ref<'a, T: Send + 'a> = MappedRecursiveRwLockReadGuard<'a, T>;
 
     fn channel<T: Send + Sync>(first: T) -> (Sender<T>, Receiver<T>) {
         let shared = Arc::new(Shared {
-            current: RwLock::new((0, first)),
+            current: RecursiveRwLock::new((0, first)),
             changed: Notify::new(),
             senders: AtomicUsize::new(1),
             receivers: AtomicUsize::new(0),
@@ -116,12 +116,12 @@ impl<T: Send + Sync> WatchSender<Watched, T> for Sender<T> {
         is_modified
     }
 
-    fn borrow_watched(&self) -> MappedRwLockReadGuard<'_, T> {
+    fn borrow_watched(&self) -> MappedRecursiveRwLockReadGuard<'_, T> {
         self.0.borrow()
     }
 
     fn subscribe(&self) -> Receiver<T> {
-        let (seen, _) = *self.0.current.read_recursive();
+        let (seen, _) = *self.0.current.read();
         Receiver::new(&self.0, seen)
     }
 }
@@ -133,7 +133,7 @@ impl<T: Send + Sync> WatchReceiver<Watched, T> for Receiver<T> {
             let mut changed = std::pin::pin!(changed);
             // Before looking, so that no change is missed in between.
             changed.as_mut().enable();
-            let (version, _) = *self.shared.current.read_recursive();
+            let (version, _) = *self.shared.current.read();
             if version != self.seen {
                 self.seen = version;
                 return Ok(());
@@ -145,14 +145,14 @@ impl<T: Send + Sync> WatchReceiver<Watched, T> for Receiver<T> {
         }
     }
 
-    fn borrow_watched(&self) -> MappedRwLockReadGuard<'_, T> {
+    fn borrow_watched(&self) -> MappedRecursiveRwLockReadGuard<'_, T> {
         self.shared.borrow()
     }
 
-    fn borrow_and_update(&mut self) -> MappedRwLockReadGuard<'_, T> {
-        let current = self.shared.current.read_recursive();
+    fn borrow_and_update(&mut self) -> MappedRecursiveRwLockReadGuard<'_, T> {
+        let current = self.shared.current.read();
         self.seen = current.0;
-        RwLockReadGuard::map(current, |(_, value)| value)
+        RecursiveRwLockReadGuard::map(current, |(_, value)| value)
     }
 }
 

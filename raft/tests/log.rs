@@ -533,7 +533,7 @@ fn run(store: &LogStore, group: GroupId, model: &mut Model, step: &Step) {
                 .expect("truncated");
         }
         Step::Purge(count) => {
-            let Some(to) = model.entries.values().take(count as usize).last() else {
+            let Some(to) = model.entries.values().take(count as usize).next_back() else {
                 return;
             };
             model.purged = to.position();

@@ -811,7 +811,7 @@ fn interfering(graph: &Arc<Graph>, times: usize) -> Procedure {
         needs: retrograph_engine::Needs::READ,
         body: Arc::new(move |_, _, sink| {
             let is_due = left
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                     left.checked_sub(1)
                 })
                 .is_ok();

@@ -75,7 +75,7 @@ impl Charge {
         };
         self.quota
             .used
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, resized)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, resized)
             .map_err(over)?;
         self.bytes = bytes;
         Ok(())

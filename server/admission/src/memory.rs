@@ -100,7 +100,7 @@ impl Pool {
         };
         let taken = self
             .bytes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |there| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |there| {
                 there.checked_add(bytes).filter(|sum| *sum <= allowed)
             });
         let before = taken.map_err(|_| OverBudget {

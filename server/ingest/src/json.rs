@@ -96,8 +96,10 @@ pub(crate) fn with_spelled_floats(text: &[u8]) -> Option<Vec<u8>> {
 fn oversized_integer(text: &[u8]) -> Option<(usize, &[u8])> {
     const DIGITS_SAFE: usize = 18;
     // A longer number fills one of these pieces, wherever it begins.
-    let mut pieces = text.chunks_exact(DIGITS_SAFE / 2 + 1);
-    pieces.find(|piece| piece.iter().all(u8::is_ascii_digit))?;
+    let (pieces, _) = text.as_chunks::<{ DIGITS_SAFE / 2 + 1 }>();
+    pieces
+        .iter()
+        .find(|piece| piece.iter().all(u8::is_ascii_digit))?;
     let mut at = 0;
     while let Some(&byte) = text.get(at) {
         let start = at;

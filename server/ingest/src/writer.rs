@@ -390,7 +390,7 @@ fn label_ids<'n>(
     known: &mut ByName<LabelId>,
     names: impl ExactSizeIterator<Item = &'n Arc<str>>,
     mut id_of: impl FnMut(&str) -> Result<LabelId, GraphError>,
-) -> Result<SmallVec<[LabelId; 4]>, GraphError> {
+) -> Result<SmallVec<LabelId, 4>, GraphError> {
     let mut ids = SmallVec::new();
     for name in names {
         ids.push(token(known, name, &mut id_of)?);
@@ -416,7 +416,7 @@ fn key_ids<'n>(
 }
 
 /// Properties whose values stay with their events.
-type Values<'v> = SmallVec<[(KeyId, &'v Value); 8]>;
+type Values<'v> = SmallVec<(KeyId, &'v Value), 8>;
 
 /// What [`key_ids`] gives, for a bulk loader, which needs no copies.
 #[inline]

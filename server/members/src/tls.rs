@@ -78,6 +78,7 @@ impl Tls {
         key: PrivateKeyDer<'static>,
         authority: CertificateDer<'static>,
     ) -> Result<Self, CredentialError> {
+        #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
         let provider = Arc::new(ring::default_provider());
         let mut roots = RootCertStore::empty();
         roots.add(authority).map_err(CredentialError::Tls)?;

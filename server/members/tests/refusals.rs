@@ -35,6 +35,7 @@ async fn connect(
     let mut roots = RootCertStore::empty();
     let trusted = CertificateDer::from_pem_slice(trusted.as_bytes()).expect("a certificate");
     roots.add(trusted).expect("an authority");
+    #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()

@@ -194,6 +194,7 @@ impl ClientCertificates {
         if roots.is_empty() {
             return Err(TlsError::NoCertificate { path: path() });
         }
+        #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
         let provider = Arc::new(ring::default_provider());
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider);
         let builder = builder.with_crls(self.lists()?);

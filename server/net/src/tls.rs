@@ -177,6 +177,7 @@ impl Certificate {
     /// What speaks TLS with clients, and the protocols they may ask for in it; none are talked about if there
     /// are none.
     pub(crate) fn acceptor(self: &Arc<Self>, protocols: &[&[u8]]) -> Result<TlsAcceptor, TlsError> {
+        #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(TlsError::Setup)?;
@@ -295,12 +296,12 @@ impl TlsFiles {
                     _ => unreadable(&self.key)(source),
                 },
             )?;
-        CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|source| {
-            TlsError::Mismatch {
-                certificate: self.certificate.clone(),
-                key: self.key.clone(),
-                source,
-            }
+        #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
+        let provider = ring::default_provider();
+        CertifiedKey::from_der(chain, key, &provider).map_err(|source| TlsError::Mismatch {
+            certificate: self.certificate.clone(),
+            key: self.key.clone(),
+            source,
         })
     }
 }

@@ -46,7 +46,7 @@ impl Workers {
         let one_more = |busy| (busy < self.max).then_some(busy + 1);
         let taken = self
             .busy
-            .fetch_update(Ordering::AcqRel, Ordering::Relaxed, one_more);
+            .try_update(Ordering::AcqRel, Ordering::Relaxed, one_more);
         taken.ok().map(|_| WorkerPermit(Arc::clone(self)))
     }
 

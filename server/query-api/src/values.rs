@@ -144,7 +144,7 @@ impl ValueWriter<'_> {
 
     /// Writes the nodes and relationships of a path alternately.
     fn path(&mut self, path: &Path) {
-        let steps = path.indices.chunks_exact(2).map_while(|step| {
+        let steps = path.indices.as_chunks::<2>().0.iter().map_while(|step| {
             let number = usize::try_from(step[0].unsigned_abs()).ok()?;
             let relationship = path.relationships.get(number.checked_sub(1)?)?;
             let next = path.nodes.get(usize::try_from(step[1]).ok()?)?;

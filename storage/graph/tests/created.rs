@@ -27,7 +27,7 @@ fn nodes(is_warm: bool) -> (Arc<Graph>, Vec<NodeId>) {
 /// Joins the first six in pairs.
 fn join(transaction: &Transaction, nodes: &[NodeId]) -> Result<usize, GraphError> {
     let type_id = transaction.type_id("T").unwrap();
-    let all = nodes.chunks_exact(2).map(|pair| NewRelationship {
+    let all = nodes.as_chunks::<2>().0.iter().map(|pair| NewRelationship {
         type_id,
         ends: [pair[0], pair[1]],
         properties: vec![],

@@ -61,7 +61,7 @@ fn check_lists(read: &GraphRead, nodes: &[NodeId], random: &mut SmallRng) {
     .choose(random)
     .unwrap();
     let (with_ids, limit) = (
-        random.random(),
+        random.random::<bool>(),
         *[0, 1, 9, 150, usize::MAX].choose(random).unwrap(),
     );
     let (mut expected, mut done) = (Expansion::default(), 0);
@@ -69,7 +69,7 @@ fn check_lists(read: &GraphRead, nodes: &[NodeId], random: &mut SmallRng) {
         let add = |neighbour, id, _| {
             expected.rows.push(done as u32);
             expected.neighbours.push(neighbour);
-            expected.relationships.extend(Some(id).filter(|_| with_ids));
+            expected.relationships.extend(with_ids.then_some(id));
         };
         read.expand(nodes[done], direction, types, add).unwrap();
         done += 1;

@@ -80,7 +80,7 @@ impl FromStr for Hash {
             return Err(refused());
         }
         let mut hash = Hash::default();
-        for (byte, pair) in hash.0.iter_mut().zip(digits.chunks_exact(2)) {
+        for (byte, pair) in hash.0.iter_mut().zip(digits.as_chunks::<2>().0) {
             let high = char::from(pair[0]).to_digit(16).ok_or_else(refused)?;
             let low = char::from(pair[1]).to_digit(16).ok_or_else(refused)?;
             *byte = (high * 16 + low) as u8;

@@ -44,13 +44,14 @@ struct Measure(Similarity);
 #[inline]
 fn sum(a: &[f32], b: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
     let mut lanes = [0.0; LANES];
-    let (mut left, mut right) = (a.chunks_exact(LANES), b.chunks_exact(LANES));
-    for (left, right) in (&mut left).zip(&mut right) {
+    let (left, left_rest) = a.as_chunks::<LANES>();
+    let (right, right_rest) = b.as_chunks::<LANES>();
+    for (left, right) in left.iter().zip(right) {
         for lane in 0..LANES {
             lanes[lane] += term(left[lane], right[lane]);
         }
     }
-    let rest = left.remainder().iter().zip(right.remainder());
+    let rest = left_rest.iter().zip(right_rest);
     let rest: f32 = rest.map(|(left, right)| term(*left, *right)).sum();
     lanes.iter().sum::<f32>() + rest
 }

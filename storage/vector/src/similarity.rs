@@ -20,13 +20,14 @@ const LANES: usize = 8;
 #[inline]
 fn sum(a: &[f32], b: &[f32], term: impl Fn(f64, f64) -> f64) -> f64 {
     let mut lanes = [0.0; LANES];
-    let (mut left, mut right) = (a.chunks_exact(LANES), b.chunks_exact(LANES));
-    for (left, right) in (&mut left).zip(&mut right) {
+    let (left, left_rest) = a.as_chunks::<LANES>();
+    let (right, right_rest) = b.as_chunks::<LANES>();
+    for (left, right) in left.iter().zip(right) {
         for lane in 0..LANES {
             lanes[lane] += term(f64::from(left[lane]), f64::from(right[lane]));
         }
     }
-    let rest = left.remainder().iter().zip(right.remainder());
+    let rest = left_rest.iter().zip(right_rest);
     let rest: f64 = rest
         .map(|(left, right)| term(f64::from(*left), f64::from(*right)))
         .sum();

@@ -133,7 +133,7 @@ fn play(seed: u64, steps: u32, done: &mut BTreeSet<&'static str>) {
                     .is_some_and(|(_, state)| state.contains_key(&person));
                 let held = Held {
                     from: version,
-                    person: Some(person).filter(|_| exists && random.random_bool(0.7)),
+                    person: (exists && random.random_bool(0.7)).then_some(person),
                 };
                 let query = held.person.map_or("null".to_owned(), |id| {
                     format!("'MATCH (p:Person {{id: {id}}}) RETURN p'")

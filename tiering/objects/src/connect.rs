@@ -67,6 +67,7 @@ pub(crate) fn connect(
     let prefix = Path::from_url_path(url.path())
         .map_err(|_| ObjectError::Url("its path has an empty or relative part"))?;
     // The HTTP client panics without a provider. It fails only if one is installed already.
+    #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     let store = build(bucket, credentials).ok_or_else(|| ObjectError::NoCredentials {
         url: text.to_owned(),

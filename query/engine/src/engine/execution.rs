@@ -29,7 +29,7 @@ pub trait Listener: Debug + Send + Sync {
 }
 
 /// Who is told; mostly one who counts and one who keeps a trace.
-pub type Listeners = SmallVec<[Arc<dyn Listener>; 2]>;
+pub type Listeners = SmallVec<Arc<dyn Listener>, 2>;
 
 /// What was executed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

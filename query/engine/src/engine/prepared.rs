@@ -310,10 +310,7 @@ impl Prepared {
     }
 
     /// The values of the plan's parameters. EXPLAIN reads none, and needs none.
-    pub(crate) fn parameters(
-        &self,
-        given: &Parameters,
-    ) -> Result<SmallVec<[Value; 4]>, QueryError> {
+    pub(crate) fn parameters(&self, given: &Parameters) -> Result<SmallVec<Value, 4>, QueryError> {
         self.plan
             .parameters
             .iter()

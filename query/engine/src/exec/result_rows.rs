@@ -71,8 +71,8 @@ impl<'p> ResultRows<'p> {
     }
 
     /// Takes the columns out of a batch. A slot may be that of several.
-    fn columns(&self, batch: &mut Batch) -> SmallVec<[Vector; 8]> {
-        let mut columns = SmallVec::<[Vector; 8]>::with_capacity(self.slots.len());
+    fn columns(&self, batch: &mut Batch) -> SmallVec<Vector, 8> {
+        let mut columns = SmallVec::<Vector, 8>::with_capacity(self.slots.len());
         for slot in self.slots {
             let mut earlier = self.slots.iter().zip(&columns);
             let column = match batch.take(*slot) {

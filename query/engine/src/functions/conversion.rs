@@ -278,7 +278,7 @@ fn convert_items(name: &str, argument: &Value, convert: Conversion) -> Outcome {
 
 pub(super) fn random_uuid(context: &mut CallContext<'_>, _: &[Value]) -> Outcome {
     let mut bytes = [0; 16];
-    for half in bytes.chunks_exact_mut(8) {
+    for half in bytes.as_chunks_mut::<8>().0 {
         half.copy_from_slice(&(context.random)().to_le_bytes());
     }
     Ok(text(

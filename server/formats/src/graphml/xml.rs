@@ -38,14 +38,14 @@ fn tag(start: &BytesStart<'_>) -> Result<Tag, quick_xml::Error> {
     for attribute in start.attributes() {
         let attribute = attribute?;
         attributes.insert(
-            String::from_utf8_lossy(attribute.key.as_ref()).into_owned(),
+            attribute.key.as_ref().to_owned(),
             attribute
                 .normalized_value(XmlVersion::Explicit1_0)?
                 .into_owned(),
         );
     }
     Ok(Tag {
-        name: String::from_utf8_lossy(start.local_name().as_ref()).into_owned(),
+        name: start.local_name().as_ref().to_owned(),
         attributes,
     })
 }
@@ -81,7 +81,7 @@ impl Xml {
             }
             let event = event.map_err(|error| wrong(&error))?;
             if !matches!(event, Event::End(_)) {
-                self.line += event.iter().filter(|byte| **byte == b'\n').count() as u64;
+                self.line += event.matches('\n').count() as u64;
             }
             return Ok(Some(match event {
                 Event::Start(_) if self.depth == DEPTH_MAX => {
@@ -95,18 +95,10 @@ impl Xml {
                     self.depth = self.depth.saturating_sub(1);
                     Piece::Close
                 }
-                Event::Text(text) => Piece::Text(
-                    text.xml10_content()
-                        .map_err(|error| wrong(&error))?
-                        .into_owned(),
-                ),
-                Event::CData(text) => Piece::Text(
-                    text.xml10_content()
-                        .map_err(|error| wrong(&error))?
-                        .into_owned(),
-                ),
+                Event::Text(text) => Piece::Text(text.xml10_content().into_owned()),
+                Event::CData(text) => Piece::Text(text.xml10_content().into_owned()),
                 Event::GeneralRef(name) => {
-                    let written = format!("&{};", String::from_utf8_lossy(&name));
+                    let written = format!("&{};", &*name);
                     Piece::Text(
                         quick_xml::escape::unescape(&written)
                             .map_err(|_| wrong(&format!("the entity `{written}` is not expanded")))?

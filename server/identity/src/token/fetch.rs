@@ -91,6 +91,7 @@ pub fn web_agent(authorities: Option<&Path>, is_encrypted: bool) -> Result<Agent
         .iter()
         .map(|authority| Certificate::from_der(authority).to_owned())
         .collect();
+    #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
     let tls = TlsConfig::builder()
         .provider(TlsProvider::Rustls)
         .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))

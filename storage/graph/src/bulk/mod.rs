@@ -180,7 +180,7 @@ impl Graph {
     }
 }
 
-fn borrowed(properties: &[(KeyId, Value)]) -> SmallVec<[(KeyId, &Value); 8]> {
+fn borrowed(properties: &[(KeyId, Value)]) -> SmallVec<(KeyId, &Value), 8> {
     properties
         .iter()
         .map(|(key, value)| (*key, value))
@@ -308,7 +308,7 @@ impl BulkLoader {
                 .ok()?;
             Some(properties[at].1.clone())
         };
-        let mut rows = SmallVec::<[_; 2]>::new();
+        let mut rows = SmallVec::<_, 2>::new();
         for rule in rules.iter().copied() {
             check_alone(rule, element, &names, property)?;
             for row in rule.rows(element, |key| Ok::<_, GraphError>(property(key)))? {
@@ -382,7 +382,7 @@ impl BulkLoader {
         labels: &[LabelId],
         properties: &[(KeyId, &Value)],
     ) -> Result<NodeId, GraphError> {
-        let mut labels = SmallVec::<[_; 4]>::from_slice(labels);
+        let mut labels = SmallVec::<_, 4>::from(labels);
         labels.sort_unstable();
         labels.dedup();
         let owner: crate::store::blocks::Owner = labels.iter().map(|label| label.0).collect();
@@ -430,7 +430,7 @@ impl BulkLoader {
         }
         let provenance = writing.provenance.as_ref().map(|it| it.value());
         let timeline = writing.valid.map(timeline_of);
-        let mut all = SmallVec::<[_; 8]>::from_slice(properties);
+        let mut all = SmallVec::<_, 8>::from(properties);
         all.extend(provenance.as_ref().map(|value| (PROVENANCE_KEY, value)));
         all.extend(timeline.as_ref().map(|value| (TIMELINE_KEY, value)));
         self.push_relationship(type_id, ends, writing.valid, &all)

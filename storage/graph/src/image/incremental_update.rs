@@ -64,11 +64,11 @@ impl ApplyObserver for Shared {
 }
 
 /// Labels, and the nodes that got or lost them.
-type Relabelled = SmallVec<[(LabelId, (NodeId, bool)); 4]>;
+type Relabelled = SmallVec<(LabelId, (NodeId, bool)), 4>;
 
 /// The keys of the values that a record has for a property at any time, each once. What cannot be read here could not have been
 /// written a moment ago.
-fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
+fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<Key, 1> {
     let of = |value: &Value| Key::from_vec(key_of(value));
     if !matches!(record.property_bytes(TIMELINE_KEY), Ok(Some(_))) {
         return record.property(key).iter().flatten().map(of).collect();
@@ -82,7 +82,7 @@ fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<[Key; 1]> {
 }
 
 /// In the order of their labels.
-type LiveIndexes = SmallVec<[ValuesOf; 4]>;
+type LiveIndexes = SmallVec<ValuesOf, 4>;
 
 impl Shared {
     /// An index, unless it was dropped.
@@ -111,7 +111,7 @@ impl Shared {
         live
     }
 
-    fn live_vectors(&self) -> SmallVec<[VectorsOf; 2]> {
+    fn live_vectors(&self) -> SmallVec<VectorsOf, 2> {
         let live = self.live(&self.vectors);
         live.filter_map(|rule| self.vector_definitions.lock().get(&rule.id).copied())
             .collect()
@@ -137,7 +137,7 @@ impl Shared {
                 .map(Option::unwrap_or_default);
             for (rows, others, is_there) in [(&old, &new, false), (&new, &old, true)] {
                 let own = rows.iter().filter(|row| others.binary_search(row).is_err());
-                changed.extend(own.map(|row| (0, (Key::from_slice(&row[common..]), is_there))));
+                changed.extend(own.map(|row| (0, (Key::from(&row[common..]), is_there))));
             }
         }
         if !changed.is_empty() {
@@ -218,7 +218,7 @@ impl Shared {
     ) {
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
         let labels = |record: Option<&RecordRef<'_>>| {
-            record.map_or_else(SmallVec::<[LabelId; 8]>::new, |record| {
+            record.map_or_else(SmallVec::<LabelId, 8>::new, |record| {
                 record.labels().collect()
             })
         };
@@ -292,7 +292,7 @@ impl Shared {
                 },
             ))
         });
-        let mut listed: SmallVec<[_; 4]> = listed.collect();
+        let mut listed: SmallVec<_, 4> = listed.collect();
         for of_type in listed.chunk_by(|one, next| one.1.type_id == next.1.type_id) {
             self.counts.changed(Statistic::Relationships, version);
             self.counts
@@ -341,7 +341,7 @@ impl Shared {
                 .iter()
                 .map(move |change| (local(change), record(change)))
         });
-        let mut properties: SmallVec<[(KeyId, usize); 16]> = SmallVec::new();
+        let mut properties: SmallVec<(KeyId, usize), 16> = SmallVec::new();
         for (at, change) in changes.iter().enumerate() {
             each_changed_key(change, |key| properties.push((key, at)));
         }

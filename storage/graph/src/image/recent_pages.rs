@@ -1,8 +1,9 @@
 //! Pages kept at hand for ids that jump from block to block, as those of neighbours do.
 
+use std::iter::repeat_n;
 use std::ops::Range;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::directory::{Found, Held};
 use crate::read::elements::bounds;
@@ -34,8 +35,8 @@ pub(crate) fn shared_blocks(ids: impl ExactSizeIterator<Item = u64> + Clone) -> 
 /// The pages that were looked up, by their numbers.
 pub(crate) struct AtHand<'p, P> {
     /// A block and the number of its page. It has its slot by the block, and gives way to another one that has the same.
-    slots: SmallVec<[(u64, u32); 32]>,
-    pages: SmallVec<[Option<Held<'p, P>>; 32]>,
+    slots: SmallVec<(u64, u32), 32>,
+    pages: SmallVec<Option<Held<'p, P>>, 32>,
 }
 
 impl<'p, P> AtHand<'p, P> {
@@ -45,7 +46,7 @@ impl<'p, P> AtHand<'p, P> {
         let blocks = ids.fold(0, |bits, id| bits | id) / BLOCK_IDS + 1;
         let slots = blocks.min(count as u64).next_power_of_two();
         Self {
-            slots: smallvec![(u64::MAX, 0); slots as usize],
+            slots: repeat_n((u64::MAX, 0), slots as usize).collect(),
             pages: SmallVec::new(),
         }
     }
@@ -71,7 +72,7 @@ impl<'p, P> AtHand<'p, P> {
     /// Looks a page up and gives it a number. Apart from the loop over ids, which it would crowd.
     #[inline(never)]
     fn keep(
-        pages: &mut SmallVec<[Option<Held<'p, P>>; 32]>,
+        pages: &mut SmallVec<Option<Held<'p, P>>, 32>,
         find: impl FnOnce() -> Option<Held<'p, P>>,
     ) -> u32 {
         let number = pages.len();
@@ -92,7 +93,7 @@ impl<'p, P> AtHand<'p, P> {
         find: impl FnMut(u64) -> Option<Held<'p, P>>,
         pages: &mut [Option<&'s P>],
     ) {
-        let mut numbers: SmallVec<[u32; 64]> = smallvec![0; pages.len()];
+        let mut numbers: SmallVec<u32, 64> = repeat_n(0, pages.len()).collect();
         for (number, place) in numbers.iter_mut().zip(self.places(ids, find)) {
             *number = place.0;
         }

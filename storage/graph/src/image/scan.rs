@@ -599,7 +599,7 @@ impl Scanner<'_> {
         let heap = |(key, _): &(Key, NodeId)| if key.spilled() { key.len() } else { 0 };
         let mut gathering = Gathering::new(version, recorded, self.bounds, heap);
         self.gather_set(set, &mut gathering, |rest| {
-            let key = Key::from_slice(&rest[..rest.len() - 8]);
+            let key = Key::from(&rest[..rest.len() - 8]);
             Ok((key, read_trailing_node(rest)?))
         })?;
         let (gathered, from, to) = gathering.finish();

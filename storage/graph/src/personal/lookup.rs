@@ -39,7 +39,7 @@ impl Token {
     /// The row that stands for the value when transactions are certified. It is never stored.
     pub fn row(self) -> Key {
         let mut row = rule_prefix(self.rule);
-        row.extend_from_slice(&self.hash.to_be_bytes());
+        row.extend_from_slice_copy(&self.hash.to_be_bytes());
         row
     }
 }

@@ -287,7 +287,7 @@ impl RawRead {
     pub fn note_names(&self) {
         self.note_range(|| {
             let first = fact::token(TokenKind::Label, "");
-            fact::starting_with(Key::from_slice(&first[..1]))
+            fact::starting_with(Key::from(&first[..1]))
         });
     }
 

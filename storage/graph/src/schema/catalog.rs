@@ -155,8 +155,8 @@ impl Catalog {
     pub fn rules_about_any(
         &self,
         targets: impl Iterator<Item = Target>,
-    ) -> SmallVec<[&Arc<RuleDefinition>; 4]> {
-        let mut rules = SmallVec::<[&Arc<RuleDefinition>; 4]>::new();
+    ) -> SmallVec<&Arc<RuleDefinition>, 4> {
+        let mut rules = SmallVec::<&Arc<RuleDefinition>, 4>::new();
         for rule in targets.flat_map(|target| self.rules_about(target)) {
             // One about several labels comes by each of them.
             if rule.targets.len() == 1 || rules.iter().all(|known| known.id != rule.id) {
@@ -167,7 +167,7 @@ impl Catalog {
     }
 
     /// The rules that exist now about an element in a state.
-    pub fn rules_of(&self, state: &ElementState) -> SmallVec<[&Arc<RuleDefinition>; 4]> {
+    pub fn rules_of(&self, state: &ElementState) -> SmallVec<&Arc<RuleDefinition>, 4> {
         let of_type = match state {
             ElementState::Node { .. } => None,
             ElementState::Relationship { type_id, .. } => Some(Target::Type(*type_id)),

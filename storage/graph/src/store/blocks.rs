@@ -35,7 +35,7 @@ const LABEL_SETS_MAX: usize = 256;
 const SHARING_NODES: u32 = 256;
 
 /// The label set or the type that owns a block; empty if it is shared.
-pub(crate) type Owner = SmallVec<[u32; 4]>;
+pub(crate) type Owner = SmallVec<u32, 4>;
 
 /// One of the two id spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -99,7 +99,7 @@ impl Blocks {
     pub fn add(&mut self, grant: &Grant) {
         let space = usize::from(grant.space != 0);
         self.given[space] = self.given[space].max(grant.block + 1);
-        self.owners[space].insert(grant.block, Owner::from_slice(&grant.owner));
+        self.owners[space].insert(grant.block, Owner::from(grant.owner.as_slice()));
         if space == Space::Relationships as usize {
             let blocks = self
                 .by_type
@@ -190,7 +190,7 @@ impl Allocation {
         if self.open.len() < LABEL_SETS_MAX {
             return false;
         }
-        let nodes = self.sharing.entry(Owner::from_slice(labels)).or_default();
+        let nodes = self.sharing.entry(Owner::from(labels)).or_default();
         *nodes = nodes.saturating_add(1);
         *nodes <= SHARING_NODES
     }
@@ -266,7 +266,7 @@ impl Allocator {
         match allocation.open.get_mut(owner) {
             Some(open) => *open = ids,
             None => {
-                allocation.open.insert(Owner::from_slice(owner), ids);
+                allocation.open.insert(Owner::from(owner), ids);
             }
         }
         Ok(next)

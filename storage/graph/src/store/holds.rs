@@ -34,8 +34,8 @@ pub struct Hold {
 
 impl Hold {
     pub(crate) fn key(id: &str) -> Key {
-        let mut key = Key::from_slice(&HOLDS_PREFIX);
-        key.extend_from_slice(id.as_bytes());
+        let mut key = Key::from(&HOLDS_PREFIX);
+        key.extend_from_slice_copy(id.as_bytes());
         key
     }
 

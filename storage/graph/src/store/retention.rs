@@ -164,7 +164,7 @@ impl Piece {
         let mut looked_at = 0;
         while cursor.valid() {
             if looked_at == PIECE_ROWS {
-                *next = Key::from_slice(cursor.key());
+                *next = Key::from(cursor.key());
                 return Ok(false);
             }
             looked_at += 1;
@@ -184,7 +184,7 @@ impl Piece {
             };
             if segment.as_ref().is_none_or(|(known, _)| **known != *prefix) {
                 let is_past = is_followed(ahead.as_mut(), prefix, offset, horizon)?;
-                segment = Some((Key::from_slice(prefix), is_past));
+                segment = Some((Key::from(prefix), is_past));
             }
             if let Some((prefix, true)) = &segment {
                 history::remove_under(&mut self.batch, prefix);
@@ -216,8 +216,8 @@ fn is_followed(
         return Ok(false);
     };
     let set = &segment[..offset];
-    let mut next = Key::from_slice(set);
-    next.extend_from_slice(&version_bytes(start.next()));
+    let mut next = Key::from(set);
+    next.extend_from_slice_copy(&version_bytes(start.next()));
     cursor.seek(&next);
     let follows = cursor.valid()
         && cursor.key().starts_with(set)

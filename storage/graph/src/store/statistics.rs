@@ -150,7 +150,7 @@ impl Replica {
             if of_value == ROWS_PER_VALUE {
                 skipped = true;
                 let mut next = prefix.clone();
-                next.extend_from_slice(&prefix_end(&value));
+                next.extend_from_slice_copy(&prefix_end(&value));
                 cursor.seek(&next);
             } else {
                 cursor.next();

@@ -136,9 +136,7 @@ impl Transaction {
                     .filter(|_| rule.kind.is_unique())
                 {
                     check_length(rule, element, &names, &row)?;
-                    let holders = values
-                        .entry(Key::from_slice(&row[..row.len() - 8]))
-                        .or_default();
+                    let holders = values.entry(Key::from(&row[..row.len() - 8])).or_default();
                     let clash = holders
                         .iter()
                         .find(|(own, other)| *other != element && own.meet(&piece).is_some());

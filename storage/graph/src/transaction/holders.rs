@@ -68,7 +68,7 @@ impl Transaction {
         };
         let holders = self.holders(rule, value, first)?;
         if holders.len() > HOLDERS_FEW {
-            known.overlaps.entry(Key::from_slice(value)).or_default();
+            known.overlaps.entry(Key::from(value)).or_default();
         }
         for other in holders {
             if other != element && self.have_at_once(rule, value, element, other)? {
@@ -112,7 +112,7 @@ impl Transaction {
             })?;
         }
         let overlay = self.state.overlay.read();
-        for candidate in overlay.values().range(Key::from_slice(value)..end) {
+        for candidate in overlay.values().range(Key::from(value)..end) {
             holders.push(rule.element_of(candidate)?);
         }
         holders.sort_unstable();

@@ -275,7 +275,7 @@ impl Transaction {
         let mut existing = replica.having(rule, start, *view, is_other)?;
         let values = overlay.has_several().then(|| overlay.values());
         for candidate in values
-            .map(|all| all.range(Key::from_slice(start)..end))
+            .map(|all| all.range(Key::from(start)..end))
             .unwrap_or_default()
         {
             let other = rule.element_of(candidate)?;

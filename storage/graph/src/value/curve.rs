@@ -99,7 +99,7 @@ impl PointBox {
         key.extend_from_slice(&self.srid.to_be_bytes());
         key.push(self.dimensions);
         put_place(&axes[..self.axes()], &mut key);
-        Key::from_slice(&key)
+        Key::from(key.as_slice())
     }
 
     /// Whether the point with this key lies in the box.

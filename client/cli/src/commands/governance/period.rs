@@ -48,7 +48,10 @@ pub(super) fn week(text: Option<&str>) -> Result<(Period, String), Failure> {
     );
     let monday = Timestamp::from_microsecond(week.start.0)
         .map_err(|_| Failure::of(Kind::Usage, "that week is out of range"))?;
-    let date = monday.to_zoned(TimeZone::UTC).date().iso_week_date();
+    let date = monday
+        .to_zoned_datetime(TimeZone::UTC)
+        .date()
+        .iso_week_date();
     Ok((week, format!("{}-W{:02}", date.year(), date.week())))
 }
 

@@ -44,7 +44,7 @@ pub(crate) fn run_beside(
 
 #[derive(Default)]
 struct FirstRows {
-    held: SmallVec<[Batch; 1]>,
+    held: SmallVec<Batch, 1>,
     /// Their rows, and the bytes of all but the last, which were there anyway.
     rows: usize,
     bytes: usize,

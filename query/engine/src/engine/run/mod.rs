@@ -217,7 +217,7 @@ impl Run<'_> {
             }
             Inner::Write(inner) => {
                 let (count, next) = (&transaction.statements, |count: u16| count.checked_add(1));
-                let Ok(statement) = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next)
+                let Ok(statement) = count.try_update(Ordering::Relaxed, Ordering::Relaxed, next)
                 else {
                     return Err(RuntimeError::argument(
                         "a transaction takes at most 65,535 statements; commit and begin another",

@@ -44,7 +44,7 @@ pub(crate) fn call(
     let arguments = arguments
         .iter()
         .map(|argument| eval_part(argument, batch, context))
-        .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        .collect::<Result<SmallVec<_, 4>, _>>()?;
     let compute = |arguments: &[Cow<'_, Vector>], rows, context: &mut Context<'_>| {
         apply(function, arguments, rows, context)
     };
@@ -108,7 +108,8 @@ pub(crate) fn apply(
                 None => map_rows(only, rows, |only| value(std::slice::from_ref(only))),
             };
         }
-        let mut values = SmallVec::<[Value; 4]>::from_elem(Value::Null, arguments.len());
+        let mut values: SmallVec<Value, 4> =
+            std::iter::repeat_n(Value::Null, arguments.len()).collect();
         let of_row = |row| {
             for (value, argument) in values.iter_mut().zip(arguments) {
                 if row == 0 || !matches!(**argument, Vector::Constant(_)) {

@@ -482,7 +482,7 @@ fn list(
     let items = items
         .iter()
         .map(|item| eval_part(item, batch, context))
-        .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        .collect::<Result<SmallVec<_, 4>, _>>()?;
     let rows = if items
         .iter()
         .all(|item| matches!(**item, Vector::Constant(_)))
@@ -506,7 +506,7 @@ fn map(
     let values = entries
         .iter()
         .map(|(_, value)| eval_part(value, batch, context))
-        .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        .collect::<Result<SmallVec<_, 4>, _>>()?;
     maps(entries, &values, batch.rows)
 }
 

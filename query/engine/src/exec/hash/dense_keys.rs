@@ -99,7 +99,7 @@ impl Alike {
         if rows < ROWS_MIN {
             return None;
         }
-        let (mut all, mut combinations) = (SmallVec::<[Digits<'_>; 4]>::new(), 1);
+        let (mut all, mut combinations) = (SmallVec::<Digits<'_>, 4>::new(), 1);
         for column in columns {
             if !matches!(column, Vector::Constant(_) | Vector::Absent) {
                 let digits = Digits::of(column, rows / share / combinations)?;

@@ -143,7 +143,7 @@ impl Groups {
 
     /// The group of each row, by the values of its key.
     pub(crate) fn of_rows(&mut self, vectors: &[impl Borrow<Vector>], rows: usize) -> Vec<u32> {
-        let columns: SmallVec<[&Vector; 4]> = vectors.iter().map(Borrow::borrow).collect();
+        let columns: SmallVec<&Vector, 4> = vectors.iter().map(Borrow::borrow).collect();
         match columns[..] {
             [column] => self.of_column(column, rows),
             _ => self.keys.numbers(&columns, rows).numbers,

@@ -63,7 +63,7 @@ pub(crate) fn of_call(
         return compute(arguments, rows, context);
     }
     context.check_limits()?;
-    let columns: SmallVec<[&Vector; 4]> = arguments.iter().map(|column| &**column).collect();
+    let columns: SmallVec<&Vector, 4> = arguments.iter().map(|column| &**column).collect();
     by_runs(site, &columns, rows, context, &mut |firsts, context| {
         if firsts.len() == rows {
             return compute(arguments, rows, context);
@@ -102,7 +102,7 @@ pub(crate) fn of_loop(
         return compute(batch, context);
     }
     let slots = used(expression);
-    let columns: SmallVec<[&Vector; 4]> = slots.iter().map(|slot| batch.column(*slot)).collect();
+    let columns: SmallVec<&Vector, 4> = slots.iter().map(|slot| batch.column(*slot)).collect();
     by_runs(
         site,
         &columns,

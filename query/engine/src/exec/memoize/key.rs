@@ -113,7 +113,7 @@ impl Argument {
     }
 }
 
-pub(super) type Key = SmallVec<[(Slot, Argument); 1]>;
+pub(super) type Key = SmallVec<(Slot, Argument), 1>;
 
 /// Its hashes also tell [which keys were seen](super::rows), which takes last bits that are well mixed.
 pub(super) type ByKey<T> = HashMap<Key, T, foldhash::quality::RandomState>;

@@ -51,7 +51,7 @@ impl TrailList {
     }
 
     /// The trail of a row.
-    pub(crate) fn get(&self, row: usize) -> SmallVec<[RelationshipId; 8]> {
+    pub(crate) fn get(&self, row: usize) -> SmallVec<RelationshipId, 8> {
         let mut trail = SmallVec::from_iter(self.backwards(row));
         if !self.is_reversed {
             trail.reverse();

@@ -412,15 +412,14 @@ fn case(
         let message = "conditions and queries come in pairs, and the last has no query";
         return Err(RuntimeError::argument(message).into());
     }
-    for pair in pairs.chunks_exact(2) {
+    for pair in pairs.as_chunks::<2>().0 {
         match pair {
             [Value::Bool(true), Value::String(text)] => {
                 return run(may, text, map_at(arguments, 2)?, runner, sink);
             }
             [Value::Bool(_) | Value::Null, Value::String(_)] => {}
             [Value::Bool(_) | Value::Null, other] => return Err(wrong("a query as text", other)),
-            [other, ..] => return Err(wrong("true or false", other)),
-            [] => {}
+            [other, _] => return Err(wrong("true or false", other)),
         }
     }
     run(

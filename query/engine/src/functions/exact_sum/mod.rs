@@ -14,7 +14,7 @@ use smallvec::SmallVec;
 
 pub(crate) use self::running::RunningSum;
 
-type Parts = SmallVec<[f64; 3]>;
+type Parts = SmallVec<f64, 3>;
 
 /// 2⁹⁶⁰: from here on numbers are kept scaled.
 const HUGE: f64 = f64::from_bits((960 + 1023) << 52);
@@ -192,7 +192,7 @@ impl ExactSum {
             // At least the greatest magnitude times the count, and a power of two.
             let grid = f64::from_bits(greatest.to_bits() & (0x7ff << 52)) * GRID_FACTOR;
             let mut sums = [0.0; LANES];
-            for lanes in rest.chunks_exact_mut(LANES) {
+            for lanes in rest.as_chunks_mut::<LANES>().0 {
                 for (number, sum) in lanes.iter_mut().zip(&mut sums) {
                     let upper = (grid + *number) - grid;
                     *number -= upper;
@@ -210,7 +210,7 @@ impl ExactSum {
         if greatest > 0.0 {
             // Few numbers are left, of those that are close to zero.
             let left = rest.iter().filter(|number| **number != 0.0);
-            let left: SmallVec<[f64; 64]> = left.copied().collect();
+            let left: SmallVec<f64, 64> = left.copied().collect();
             self.add_digits(&left);
         }
     }

@@ -1,5 +1,10 @@
 //! Conditions that draw random numbers take no shortcut that would draw fewer, or twice. Each expected range reaches seven deviations or more from its mean.
 
+#![expect(
+    clippy::single_range_in_vec_init,
+    reason = "each column has one expected range"
+)]
+
 use std::ops::RangeInclusive;
 
 use retrograph_engine::Output;

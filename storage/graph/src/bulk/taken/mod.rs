@@ -181,7 +181,7 @@ impl StoredValues {
         self.asked += 1;
         if self.last.is_none() {
             self.descents += u64::from(values < &self.previous[..]);
-            self.previous = Key::from_slice(values);
+            self.previous = Key::from(values);
         }
         self.last.as_ref().is_some_and(|last| values <= &last[..])
     }
@@ -196,7 +196,7 @@ impl StoredValues {
         self.lookups += 1;
         let mut lookups = self.lookups;
         match self.sample.len() < SAMPLED_LOOKUPS {
-            true => self.sample.push(Key::from_slice(values)),
+            true => self.sample.push(Key::from(values)),
             false => lookups += coming.saturating_mul(self.lookups) / self.asked,
         }
         let is_due = |per_lookup, has_tried: &mut bool| {
@@ -229,7 +229,7 @@ impl Source<'_> {
         let (store, prefix) = (&self.replica.store, self.rule.prefix());
         let rows = store.scan(Family::Index, &prefix, &prefix_end(&prefix), true)?;
         rows.status()?;
-        Ok(rows.valid().then(|| Key::from_slice(values_of(rows.key()))))
+        Ok(rows.valid().then(|| Key::from(values_of(rows.key()))))
     }
 
     /// The fingerprints of all rows, which some values cut into ranges; none if they are too many. The load waits for this, so a second

@@ -529,7 +529,7 @@ impl<P: Page> Directory<P> {
     }
 
     /// The numbers of slots that have a page or are getting one.
-    pub fn live(&self) -> SmallVec<[u64; 8]> {
+    pub fn live(&self) -> SmallVec<u64, 8> {
         let (writing, mut live) = (self.writing.lock(), SmallVec::new());
         for (at, slot) in numbered(&self.slots.load()) {
             if !Arc::ptr_eq(&slot.present.load(), &self.absent) {

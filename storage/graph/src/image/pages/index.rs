@@ -207,7 +207,7 @@ pub(crate) struct IndexRows {
 
 impl IndexRows {
     pub fn push(&mut self, key: &[u8], node: NodeId, life: Life) {
-        self.rows.push((Key::from_slice(key), node.0, life));
+        self.rows.push((Key::from(key), node.0, life));
     }
 
     /// `None` if the keys are too many for the page's offsets.
@@ -252,7 +252,7 @@ impl IndexPage {
 
     /// Reads the entries of some values, to no end but that the processor has them afterwards: it waits for all at once.
     pub fn fetch(&self, keys: &KeyList) {
-        let hashes: SmallVec<[u64; 64]> = (0..keys.len()).map(|at| hash(keys.get(at))).collect();
+        let hashes: SmallVec<u64, 64> = (0..keys.len()).map(|at| hash(keys.get(at))).collect();
         for hash in hashes {
             let entry = self.values.find(hash, |_| true);
             black_box(matches!(entry, Some(Entry::Single(..))));
@@ -327,7 +327,7 @@ fn merge<'c>(
     changes: impl Iterator<Item = &'c IndexChange>,
     mut visit: impl FnMut(NodeId) -> bool,
 ) {
-    let mut changed: SmallVec<[(NodeId, bool); 8]> = changes
+    let mut changed: SmallVec<(NodeId, bool), 8> = changes
         .map(|change| (change.node, change.is_there))
         .collect();
     changed.sort_by_key(|(node, _)| *node);
@@ -387,7 +387,7 @@ mod tests {
             ("b", 3, 6, true),
         ] {
             let change = IndexChange {
-                key: Key::from_slice(key.as_bytes()),
+                key: Key::from(key.as_bytes()),
                 node: NodeId(node),
                 is_there,
             };
@@ -408,7 +408,7 @@ mod tests {
     fn keys_of_any_length_keep_their_nodes_in_the_next_page() {
         let mut page = IndexPage::default();
         let keys = || {
-            (0..2 * SHORT_KEY_BYTES).map(|length| (Key::from_elem(0, length), 10 * length as u64))
+            (0..2 * SHORT_KEY_BYTES).map(|length| (Key::from(vec![0; length]), 10 * length as u64))
         };
         for (node, is_there, left) in [
             (2, true, &[2][..]),

@@ -415,7 +415,7 @@ impl Application<'_> {
             _ => {}
         }
         let labels_of = |record: Option<&RecordRef<'_>>| {
-            record.map_or_else(smallvec::SmallVec::<[LabelId; 8]>::new, |record| {
+            record.map_or_else(smallvec::SmallVec::<LabelId, 8>::new, |record| {
                 record.labels().collect()
             })
         };

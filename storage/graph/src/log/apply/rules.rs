@@ -23,10 +23,7 @@ use crate::store::rows::{
 use crate::store::versioned_read::Ascending;
 
 /// The rules about an element as recorded.
-fn about<'c>(
-    catalog: &'c Catalog,
-    record: &RecordRef<'_>,
-) -> SmallVec<[&'c Arc<RuleDefinition>; 4]> {
+fn about<'c>(catalog: &'c Catalog, record: &RecordRef<'_>) -> SmallVec<&'c Arc<RuleDefinition>, 4> {
     match record.ends() {
         Some((type_id, ..)) => catalog.rules_about_any(std::iter::once(Target::Type(type_id))),
         None => catalog.rules_about_any(record.labels().map(Target::Label)),

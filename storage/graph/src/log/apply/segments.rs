@@ -82,7 +82,7 @@ impl Segments {
         if self.open.len() >= REMEMBERED_MAX {
             self.open.clear();
         }
-        let set_of = |row: &EndingRow<'_>| SetRange::new(family, Key::from_slice(row.prefix()));
+        let set_of = |row: &EndingRow<'_>| SetRange::new(family, Key::from(row.prefix()));
         let mut shared = None;
         for ending in rows.chunk_by(|one, next| one.prefix() == next.prefix()) {
             let set = set_of(&ending[0]);
@@ -256,7 +256,7 @@ mod tests {
     #[test]
     fn a_large_segment_is_counted_only_so_far() {
         let store = MemoryStore::new();
-        let set = SetRange::new(Family::Index, Key::from_slice(&[2, 0, 0, 0, 7]));
+        let set = SetRange::new(Family::Index, Key::from(&[2, 0, 0, 0, 7]));
         let mut batch = WriteBatch::default();
         history::put(&mut batch, &set.segment_prefix(Version(4)), &[]);
         for row in 0..300_u64 {

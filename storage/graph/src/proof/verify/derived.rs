@@ -243,7 +243,7 @@ fn check_unique<E: From<GraphError>>(
                     return Err(GraphError::corrupt("elements", detail).into());
                 }
             }
-            _ => last = Some((Key::from_slice(value), element)),
+            _ => last = Some((Key::from(value), element)),
         }
         rows.next();
     }
@@ -316,7 +316,7 @@ pub(super) fn derive(
                     neighbour,
                     relationship,
                 };
-                (Family::Adjacency, Key::from_slice(&key.bytes()))
+                (Family::Adjacency, Key::from(&key.bytes()))
             }));
             catalog.rules_about_any(std::iter::once(Target::Type(type_id)))
         }

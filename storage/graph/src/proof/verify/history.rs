@@ -363,10 +363,10 @@ impl<'s> History<'s> {
                 let start = version_in(key, offset).ok_or_else(malformed)?;
                 let (set, (prefix, rest)) = (&key[..offset], key.split_at(offset + VERSION_BYTES));
                 if *segment != *prefix {
-                    segment = Key::from_slice(prefix);
+                    segment = Key::from(prefix);
                     if start > Version(0) {
                         ensure(rest.is_empty(), "closed rows", "a segment lacks its marker")?;
-                        open.insert(Key::from_slice(set), counted_from(start));
+                        open.insert(Key::from(set), counted_from(start));
                     }
                     ahead.seek(&[set, &version_bytes(start.next())].concat());
                     ahead.status()?;
@@ -401,8 +401,8 @@ impl<'s> History<'s> {
     ) -> Checked {
         let tag = if family == Family::Adjacency { 1 } else { 2 };
         self.each(rows, &[], |history, key, value| {
-            let mut set = Key::from_slice(&[tag]);
-            set.extend_from_slice(key);
+            let mut set = Key::from(&[tag]);
+            set.extend_from_slice_copy(key);
             set.truncate(segment_offset(&set).unwrap_or_default());
             let start = open.get(&set).copied().unwrap_or_default();
             history.take_row(family, key, [read_from(value)?.max(start), Version::MAX]);

@@ -1,8 +1,9 @@
 //! How many relationships nodes have. Where all stored ones count, pages tell without a look at them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat_n;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
@@ -160,7 +161,7 @@ impl RawRead {
         out.resize(known + nodes.len(), 0);
         self.count_at_each(nodes, first, &mut out[known..])?;
         if let Some(second) = second {
-            let mut more: SmallVec<[u64; 8]> = smallvec![0; nodes.len()];
+            let mut more: SmallVec<u64, 8> = repeat_n(0, nodes.len()).collect();
             self.count_at_each(nodes, second, &mut more)?;
             out[known..]
                 .iter_mut()

@@ -29,8 +29,8 @@ type Visit<'v> = &'v mut dyn FnMut(TypeId, NodeId, RelationshipId);
 /// Relationships of a node that are yet to be judged.
 #[derive(Default)]
 struct Listed {
-    ids: SmallVec<[RelationshipId; 32]>,
-    ends: SmallVec<[(TypeId, NodeId); 32]>,
+    ids: SmallVec<RelationshipId, 32>,
+    ends: SmallVec<(TypeId, NodeId), 32>,
 }
 
 impl Listed {
@@ -128,7 +128,7 @@ impl RawRead {
                 });
             return Ok(());
         }
-        let mut found = SmallVec::<[(TypeId, NodeId, RelationshipId); 32]>::new();
+        let mut found = SmallVec::<(TypeId, NodeId, RelationshipId), 32>::new();
         if direction.is_none()
             && Direction::ALL.into_iter().all(is_plain)
             && let [Some(first), Some(second)] = Direction::ALL
@@ -232,7 +232,7 @@ impl RawRead {
         for type_id in types {
             self.note_range(|| {
                 let mut start = fact::adjacency(&adjacency_type_prefix(node, direction, *type_id));
-                start.extend_from_slice(&other.0.to_be_bytes());
+                start.extend_from_slice_copy(&other.0.to_be_bytes());
                 fact::starting_with(start)
             });
         }
@@ -444,7 +444,7 @@ impl RawRead {
         drop(current);
         for type_id in ended {
             let mut prefix = prefix.clone();
-            prefix.extend_from_slice(&type_id.0.to_be_bytes());
+            prefix.extend_from_slice_copy(&type_id.0.to_be_bytes());
             self.adjacency_of_type(type_id, prefix, other, visit)?;
         }
         Ok(())

@@ -50,7 +50,7 @@ impl RowsSought<'_> {
 
     /// The ranges of rows to look at, ascending and disjoint.
     pub(crate) fn ranges(&self, rule: &RuleDefinition) -> Ranges {
-        let of_prefix = |prefix: &[u8]| (Key::from_slice(prefix), prefix_end(prefix));
+        let of_prefix = |prefix: &[u8]| (Key::from(prefix), prefix_end(prefix));
         match self {
             Self::Values(equal, next) => {
                 let mut prefix = Vec::with_capacity(32);
@@ -63,8 +63,8 @@ impl RowsSought<'_> {
                     }
                 }
                 let behind = |rest: &[u8]| {
-                    let mut key = Key::from_slice(&prefix);
-                    key.extend_from_slice(rest);
+                    let mut key = Key::from(prefix.as_slice());
+                    key.extend_from_slice_copy(rest);
                     key
                 };
                 match next {
@@ -129,7 +129,7 @@ impl RowsSought<'_> {
 
 /// The ranges of all rows: no value starts with 0xff.
 fn all_rows() -> Ranges {
-    vec![(Key::new(), Key::from_slice(&[0xff]))]
+    vec![(Key::new(), Key::from(&[0xff]))]
 }
 
 impl RawRead {

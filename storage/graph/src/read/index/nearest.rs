@@ -19,7 +19,7 @@ use crate::schema::index::{RuleDefinition, Target};
 use crate::schema::vector::VectorSettings;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::{ElementState, RecordRef};
-use crate::store::rows::{Key, prefix_end, read_trailing_node};
+use crate::store::rows::{prefix_end, read_trailing_node};
 use crate::transaction::footprint::fact;
 use crate::transaction::overlay::Seen;
 
@@ -180,7 +180,7 @@ impl RawRead {
             own.with(|overlay, _| {
                 let rows = overlay
                     .values()
-                    .range(Key::from_slice(&set.prefix)..prefix_end(&set.prefix));
+                    .range(set.prefix.clone()..prefix_end(&set.prefix));
                 for row in rows {
                     ids.extend(read_trailing_node(row).ok().map(|id| id.0));
                 }

@@ -166,6 +166,6 @@ impl OrderedSeek {
         rows.status()?;
         Ok(rows
             .valid()
-            .then(|| Key::from_slice(&rows.key()[set.prefix.len()..])))
+            .then(|| Key::from(&rows.key()[set.prefix.len()..])))
     }
 }

@@ -155,12 +155,9 @@ impl RawRead {
         let (limit, most) = (scan.limit.max(1), scan.limit.saturating_add(PASSED_MORE));
         // The batch ends with the least row at which a source has stopped.
         let (mut rows, mut passed, mut last) = (Vec::new(), 0, None);
-        let end = |last: &Option<Key>| {
-            last.as_deref()
-                .map_or_else(|| Key::from_slice(upper), prefix_end)
-        };
+        let end = |last: &Option<Key>| last.as_deref().map_or_else(|| Key::from(upper), prefix_end);
         if self.has_late(rule.space()) {
-            let read = |row: &[u8]| Ok((rule.element_of(row)?, Key::from_slice(row)));
+            let read = |row: &[u8]| Ok((rule.element_of(row)?, Key::from(row)));
             (rows, last) =
                 self.some_late_rows(&set, (lower, Some(upper)), most, read, |row, state| {
                     scan.accepts(row) && scan.is_row_of(row, state)
@@ -171,12 +168,12 @@ impl RawRead {
             if scan.accepts(row)
                 && self.is_scanned(rule.element_of(row)?, |state| scan.is_row_of(row, state))?
             {
-                rows.push(Key::from_slice(row));
+                rows.push(Key::from(row));
             }
             passed += 1;
             let stops = passed == most || rows.len() > full;
             if stops {
-                last = Some(Key::from_slice(row));
+                last = Some(Key::from(row));
             }
             Ok(proceed(!stops))
         })?;
@@ -228,7 +225,7 @@ impl RawRead {
                 .map(|row| &row[set.prefix.len()..]);
             rows.filter(|row| scan.accepts(row) && is_had(row))
                 .take(scan.limit)
-                .map(Key::from_slice)
+                .map(Key::from)
                 .collect()
         })
     }

@@ -110,8 +110,8 @@ impl RawRead {
             .transpose()?;
         let first = NodeId(after.map_or(0, |after| after.0 + 1));
         let row = |node: NodeId| {
-            let mut row = Key::from_slice(value);
-            row.extend_from_slice(&node.0.to_be_bytes());
+            let mut row = Key::from(value);
+            row.extend_from_slice_copy(&node.0.to_be_bytes());
             row
         };
         let is_done = self.seek_by_ids(scan, cursor, out, |out| {

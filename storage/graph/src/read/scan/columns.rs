@@ -52,7 +52,7 @@ fn row_of<T: Copy + Into<ElementId>>(ids: &[T]) -> Option<Range<u64>> {
 }
 
 /// The numbers of some ids of one block as ranges, if most follow one another, as those of a scan do that has gaps.
-fn ranges_of<T: Copy + Into<ElementId>>(mut ids: &[T]) -> Option<SmallVec<[Range<usize>; 1]>> {
+fn ranges_of<T: Copy + Into<ElementId>>(mut ids: &[T]) -> Option<SmallVec<Range<usize>, 1>> {
     let local = |id: &T| (id_of(*id) % BLOCK_IDS) as usize;
     let span = local(ids.last()?).checked_sub(local(ids.first()?))?;
     let ranges_max = 1 + ids.len() / RANGE_IDS_MIN;

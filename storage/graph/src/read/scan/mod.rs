@@ -45,7 +45,7 @@ impl ScanCursor {
     pub fn from_id(first: u64) -> Self {
         let before = first.checked_sub(1);
         Self {
-            after: before.map(|before| Key::from_slice(&before.to_be_bytes())),
+            after: before.map(|before| Key::from(&before.to_be_bytes())),
             done: false,
         }
     }
@@ -80,7 +80,7 @@ impl ScanCursor {
 
     pub(super) fn advance(&mut self, last: Option<&[u8]>, done: bool) {
         if let Some(last) = last {
-            self.after = Some(Key::from_slice(last));
+            self.after = Some(Key::from(last));
         }
         self.done = done;
     }

@@ -37,7 +37,7 @@ pub struct Selection {
     block: u64,
     mask: Mask,
     /// How many there were before each condition.
-    tested: SmallVec<[usize; 4]>,
+    tested: SmallVec<usize, 4>,
     /// Whose rows they are read from.
     version: Version,
     /// Of relationships: where their ends are.

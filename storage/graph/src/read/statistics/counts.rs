@@ -19,7 +19,7 @@ impl RawRead {
     pub fn count_nodes(&self, label: Option<LabelId>) -> Result<u64> {
         self.note_range(|| match label {
             Some(label) => fact::label(label),
-            None => fact::starting_with(Key::from_slice(&fact::node(NodeId(0))[..1])),
+            None => fact::starting_with(Key::from(&fact::node(NodeId(0))[..1])),
         });
         let statistic = label.map_or(Statistic::Nodes, Statistic::Label);
         self.count(Among::Nodes(label), statistic)

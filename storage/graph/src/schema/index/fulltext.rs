@@ -152,7 +152,7 @@ impl RuleDefinition {
     }
 
     /// What one of its rows adds to which statistics.
-    pub(crate) fn counts_of_row(&self, row: &[u8]) -> SmallVec<[(Statistic, i64); 3]> {
+    pub(crate) fn counts_of_row(&self, row: &[u8]) -> SmallVec<(Statistic, i64), 3> {
         let mut counts = SmallVec::new();
         counts.push((Statistic::Index(self.id), 1));
         if self.kind.is_fulltext()
@@ -277,7 +277,7 @@ pub(crate) fn posting_of(rest: &[u8], behind: usize) -> Result<Posting, DecodeEr
 /// one of them reads the statistics, and so all.
 pub(crate) fn text_fact(index: IndexId, element: ElementId) -> Key {
     let mut key = rule_prefix(index);
-    key.extend_from_slice(&super::rows::id_bytes(element));
+    key.extend_from_slice_copy(&super::rows::id_bytes(element));
     key
 }
 

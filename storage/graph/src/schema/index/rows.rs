@@ -31,7 +31,7 @@ use crate::value::curve::encode_point;
 use crate::value::key::encode_key;
 
 /// The rows of one element under one rule, ascending, each once.
-pub(crate) type Rows = SmallVec<[Key; 1]>;
+pub(crate) type Rows = SmallVec<Key, 1>;
 
 impl RuleDefinition {
     /// The set of its rows.
@@ -88,8 +88,8 @@ impl RuleDefinition {
     /// The row with these bytes between the rule and the element.
     fn row(&self, bytes: &[u8], element: ElementId) -> Key {
         let mut row = self.prefix();
-        row.extend_from_slice(bytes);
-        row.extend_from_slice(&id_bytes(element));
+        row.extend_from_slice_copy(bytes);
+        row.extend_from_slice_copy(&id_bytes(element));
         row
     }
 

@@ -26,8 +26,8 @@ impl Span {
         let is_met = *file.first_key < *upper && *lower <= *file.last_key && lower < upper;
         is_met.then(|| Self {
             file: Arc::clone(file),
-            lower: Key::from_slice(lower),
-            upper: Key::from_slice(upper),
+            lower: Key::from(lower),
+            upper: Key::from(upper),
             id,
         })
     }
@@ -138,7 +138,7 @@ impl Source {
         match self.is_behind(key) {
             true => Head::End,
             false => Head::Bound {
-                key: Key::from_slice(key),
+                key: Key::from(key),
                 is_excluded,
             },
         }
@@ -326,7 +326,7 @@ impl RowCursor for Merged<'_> {
         if !self.valid() {
             return;
         }
-        let key = Key::from_slice(self.key());
+        let key = Key::from(self.key());
         if let Some(hot) = self
             .hot
             .as_mut()
@@ -335,7 +335,7 @@ impl RowCursor for Merged<'_> {
             hot.next();
         }
         // A bound that has been passed keeps its key, so the sources go back only after all have been taken.
-        let passed: smallvec::SmallVec<[usize; 4]> =
+        let passed: smallvec::SmallVec<usize, 4> =
             std::iter::from_fn(|| self.take_before(&key, true)).collect();
         for at in passed {
             self.sources[at].pass();

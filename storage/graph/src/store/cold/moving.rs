@@ -66,12 +66,11 @@ impl TierStep {
         match table {
             ColdTable::Commits => (
                 Family::Entry,
-                [self.after, self.until].map(|version| Key::from_slice(&commit_key(version))),
+                [self.after, self.until].map(|version| Key::from(&commit_key(version))),
             ),
             ColdTable::Leaves => (
                 Family::Entry,
-                self.leaves
-                    .map(|leaf| Key::from_slice(&leaf_key(leaf.max(1)))),
+                self.leaves.map(|leaf| Key::from(&leaf_key(leaf.max(1)))),
             ),
             _ => (Family::Meta, self.leaves.map(tile)),
         }
@@ -239,13 +238,13 @@ fn pass_sets<E: From<GraphError>>(
             flush(std::mem::replace(
                 &mut set,
                 (
-                    Key::from_slice(&key[..offset]),
+                    Key::from(&key[..offset]),
                     KeyList::default(),
                     KeyList::default(),
                 ),
             ))?;
         }
-        let mut key = Key::from_slice(key);
+        let mut key = Key::from(key);
         key[offset..offset + VERSION_BYTES].fill(0);
         set.1.push(&key);
         set.2.push(value);

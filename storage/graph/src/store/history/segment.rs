@@ -29,7 +29,7 @@ pub(super) fn bounds(
     let prefix = set.segment_prefix(start);
     let within = |rest: &[u8]| {
         let mut key = prefix.clone();
-        key.extend_from_slice(rest);
+        key.extend_from_slice_copy(rest);
         key
     };
     [
@@ -109,7 +109,7 @@ impl<'s> Rebased<'s> {
     }
 
     fn with_start(&self, key: &[u8], start: Version) -> Key {
-        let mut key = Key::from_slice(key);
+        let mut key = Key::from(key);
         if let Some(place) = key.get_mut(self.offset..self.offset + VERSION_BYTES) {
             place.copy_from_slice(&version_bytes(start));
         }

@@ -57,7 +57,7 @@ impl SetRange {
     #[must_use]
     pub fn current_key(&self, rest: &[u8]) -> Key {
         let mut key = self.prefix.clone();
-        key.extend_from_slice(rest);
+        key.extend_from_slice_copy(rest);
         key
     }
 
@@ -70,7 +70,7 @@ impl SetRange {
         } else {
             INDEX
         });
-        key.extend_from_slice(&self.prefix);
+        key.extend_from_slice_copy(&self.prefix);
         key
     }
 
@@ -78,7 +78,7 @@ impl SetRange {
     #[must_use]
     pub fn segment_prefix(&self, segment: Version) -> Key {
         let mut key = self.closed_prefix();
-        key.extend_from_slice(&version_bytes(segment));
+        key.extend_from_slice_copy(&version_bytes(segment));
         key
     }
 
@@ -86,8 +86,8 @@ impl SetRange {
     #[must_use]
     pub fn closed_key(&self, segment: Version, rest: &[u8], to: Version) -> Key {
         let mut key = self.segment_prefix(segment);
-        key.extend_from_slice(rest);
-        key.extend_from_slice(&version_bytes(to));
+        key.extend_from_slice_copy(rest);
+        key.extend_from_slice_copy(&version_bytes(to));
         key
     }
 
@@ -105,7 +105,7 @@ impl SetRange {
 pub fn closed_adjacency_prefix(prefix: &[u8]) -> Key {
     let mut key = Key::new();
     key.push(ADJACENCY);
-    key.extend_from_slice(prefix);
+    key.extend_from_slice_copy(prefix);
     key
 }
 

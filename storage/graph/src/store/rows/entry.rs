@@ -70,8 +70,8 @@ pub fn read_statement_key(key: &[u8]) -> Result<[u8; 16], DecodeError> {
 /// The common start of the keys of the deletions of a commit.
 #[must_use]
 pub fn deletions_prefix(version: Version) -> Key {
-    let mut key = Key::from_slice(&[DELETION]);
-    key.extend_from_slice(&version_bytes(version));
+    let mut key = Key::from(&[DELETION]);
+    key.extend_from_slice_copy(&version_bytes(version));
     key
 }
 
@@ -79,7 +79,7 @@ pub fn deletions_prefix(version: Version) -> Key {
 #[must_use]
 pub fn deletion_key(version: Version, element: ElementId) -> Key {
     let mut key = deletions_prefix(version);
-    key.extend_from_slice(&element_key(element));
+    key.extend_from_slice_copy(&element_key(element));
     key
 }
 
@@ -128,7 +128,7 @@ impl<'a> LeafRow<'a> {
 /// The least key of all time rows.
 #[must_use]
 pub fn time_prefix() -> Key {
-    Key::from_slice(&[TIME])
+    Key::from(&[TIME])
 }
 
 /// Reads the time from the key of a time row.

@@ -174,7 +174,7 @@ fn tagged(tag: u8, parts: &[&[u8]]) -> Key {
     let mut key = Key::new();
     key.push(tag);
     for part in parts {
-        key.extend_from_slice(part);
+        key.extend_from_slice_copy(part);
     }
     key
 }
@@ -394,7 +394,7 @@ impl Statistic {
     #[must_use]
     pub fn key(self, version: Version) -> Key {
         let mut key = self.prefix();
-        key.extend_from_slice(&version_bytes(version));
+        key.extend_from_slice_copy(&version_bytes(version));
         key
     }
 
@@ -431,7 +431,7 @@ pub fn statistic_prefix() -> Key {
 
 /// The value of a count, a version or another single integer.
 #[must_use]
-pub fn integer_value(mut n: u64) -> SmallVec<[u8; 10]> {
+pub fn integer_value(mut n: u64) -> SmallVec<u8, 10> {
     let mut value = SmallVec::new();
     while n >= 0x80 {
         value.push(n as u8 | 0x80);

@@ -27,7 +27,7 @@ use crate::ids::{
 };
 
 /// The bytes of a key; most fit in place.
-pub type Key = SmallVec<[u8; KEY_BYTES_IN_PLACE]>;
+pub type Key = SmallVec<u8, KEY_BYTES_IN_PLACE>;
 
 /// The longest key that takes no memory of its own.
 pub const KEY_BYTES_IN_PLACE: usize = 36;
@@ -78,7 +78,7 @@ pub fn read_u32(reader: &mut Reader<'_>, what: &'static str) -> Result<u32, Deco
 /// The least key that is greater than every key with this prefix.
 #[must_use]
 pub fn prefix_end(prefix: &[u8]) -> Key {
-    let mut end = Key::from_slice(prefix);
+    let mut end = Key::from(prefix);
     while let Some(last) = end.pop() {
         if last < 0xff {
             end.push(last + 1);
@@ -86,7 +86,7 @@ pub fn prefix_end(prefix: &[u8]) -> Key {
         }
     }
     // No key of this store starts with that many 0xff bytes.
-    Key::from_slice(&[0xff; 36])
+    Key::from(&[0xff; 36])
 }
 
 /// Key of a current element record: kind(1) ‖ id(8).
@@ -172,7 +172,7 @@ impl AdjacencyKey {
 /// The common start of the adjacency rows of a node in one direction.
 #[must_use]
 pub fn adjacency_prefix(node: NodeId, direction: Direction) -> Key {
-    let mut key = Key::from_slice(&node.0.to_be_bytes());
+    let mut key = Key::from(&node.0.to_be_bytes());
     key.push(direction as u8);
     key
 }
@@ -182,7 +182,7 @@ pub fn adjacency_prefix(node: NodeId, direction: Direction) -> Key {
 #[must_use]
 pub fn adjacency_type_prefix(node: NodeId, direction: Direction, type_id: TypeId) -> Key {
     let mut key = adjacency_prefix(node, direction);
-    key.extend_from_slice(&type_id.0.to_be_bytes());
+    key.extend_from_slice_copy(&type_id.0.to_be_bytes());
     key
 }
 
@@ -192,8 +192,8 @@ pub const ADJACENCY_TYPE_PREFIX_BYTES: usize = 13;
 /// The common start of the label rows of a label.
 #[must_use]
 pub fn label_prefix(label: LabelId) -> Key {
-    let mut key = Key::from_slice(&[LABEL_ROW]);
-    key.extend_from_slice(&label.0.to_be_bytes());
+    let mut key = Key::from(&[LABEL_ROW]);
+    key.extend_from_slice_copy(&label.0.to_be_bytes());
     key
 }
 
@@ -201,16 +201,16 @@ pub fn label_prefix(label: LabelId) -> Key {
 #[must_use]
 pub fn label_key(label: LabelId, node: NodeId) -> Key {
     let mut key = label_prefix(label);
-    key.extend_from_slice(&node.0.to_be_bytes());
+    key.extend_from_slice_copy(&node.0.to_be_bytes());
     key
 }
 
 /// The common start of the rows that a rule laid by the property has: 1 ‖ label(4) ‖ key(4).
 #[must_use]
 pub fn property_prefix(label: LabelId, property: KeyId) -> Key {
-    let mut key = Key::from_slice(&[PROPERTY_ROW]);
-    key.extend_from_slice(&label.0.to_be_bytes());
-    key.extend_from_slice(&property.0.to_be_bytes());
+    let mut key = Key::from(&[PROPERTY_ROW]);
+    key.extend_from_slice_copy(&label.0.to_be_bytes());
+    key.extend_from_slice_copy(&property.0.to_be_bytes());
     key
 }
 
@@ -226,8 +226,8 @@ pub fn index_prefix_bytes(row: &[u8]) -> usize {
 /// The common start of the rows of a rule.
 #[must_use]
 pub fn rule_prefix(rule: IndexId) -> Key {
-    let mut key = Key::from_slice(&[RULE_ROW]);
-    key.extend_from_slice(&rule.0.to_be_bytes());
+    let mut key = Key::from(&[RULE_ROW]);
+    key.extend_from_slice_copy(&rule.0.to_be_bytes());
     key
 }
 
@@ -240,7 +240,7 @@ pub fn read_trailing_node(key: &[u8]) -> Result<NodeId, DecodeError> {
 /// Value of an adjacency, label or property row: the version since which it holds.
 /// What follows it is room for a valid interval, which nothing writes yet.
 #[must_use]
-pub fn from_value(from: Version) -> SmallVec<[u8; 10]> {
+pub fn from_value(from: Version) -> SmallVec<u8, 10> {
     meta::integer_value(from.0)
 }
 

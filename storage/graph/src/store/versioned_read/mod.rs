@@ -470,10 +470,10 @@ impl<'a> Stored<'a> {
         if !self.is_past() {
             return Ok(false);
         }
-        let mut first = Key::from_slice(rest);
+        let mut first = Key::from(rest);
         let mut end = first.clone();
-        first.extend_from_slice(&version_bytes(self.version.next()));
-        end.extend_from_slice(&[0xff; VERSION_BYTES]);
+        first.extend_from_slice_copy(&version_bytes(self.version.next()));
+        end.extend_from_slice_copy(&[0xff; VERSION_BYTES]);
         end.push(0);
         let Some(segment) = self
             .history()
@@ -570,9 +570,9 @@ pub(crate) fn closed_types(
         };
         let type_id = u32::from_be_bytes(*bytes);
         visit(type_id)?;
-        let mut next = Key::from_slice(&cursor.key()[..at]);
+        let mut next = Key::from(&cursor.key()[..at]);
         match type_id.checked_add(1) {
-            Some(type_id) => next.extend_from_slice(&type_id.to_be_bytes()),
+            Some(type_id) => next.extend_from_slice_copy(&type_id.to_be_bytes()),
             None => return Ok(()),
         }
         cursor.seek(&next);

@@ -200,7 +200,7 @@ impl Stored<'_> {
             let is_behind = last.as_deref().is_some_and(|last| row > last);
             *passed += 1;
             if *passed == most && !is_behind {
-                last = Some(Key::from_slice(row));
+                last = Some(Key::from(row));
             }
             is_behind
         };

@@ -51,7 +51,7 @@ pub(crate) mod fact {
         }
         bytes[1..middle].copy_from_slice(start);
         bytes[middle..length].copy_from_slice(end);
-        Key::from_buf_and_len(bytes, length)
+        Key::inline_with_length(bytes, length)
     }
 
     /// The record of an element.
@@ -92,7 +92,7 @@ pub(crate) mod fact {
     /// That a relationship of a type exists or does not.
     pub fn relationship(type_id: TypeId, id: RelationshipId) -> Key {
         let mut key = key(RELATIONSHIP_EXISTS, &type_id.0.to_be_bytes());
-        key.extend_from_slice(&id.0.to_be_bytes());
+        key.extend_from_slice_copy(&id.0.to_be_bytes());
         key
     }
 
@@ -136,7 +136,7 @@ pub(crate) mod fact {
     /// What a name stands for.
     pub fn token(kind: TokenKind, name: &str) -> Key {
         let mut key = key(TOKEN, &[kind as u8]);
-        key.extend_from_slice(name.as_bytes());
+        key.extend_from_slice_copy(name.as_bytes());
         key
     }
 

@@ -50,7 +50,7 @@ pub(crate) struct Written {
     /// Its state in the view, and since when.
     pub base: Option<(Version, Arc<ElementState>)>,
     /// The states the transaction gave it, in the order of writing.
-    states: SmallVec<[OwnState; 1]>,
+    states: SmallVec<OwnState, 1>,
     /// Its state after the last commit ahead of the transaction's end that changed it.
     committed: Option<Option<(Version, Arc<ElementState>)>>,
     /// What its writes may have changed, also those that were taken back.

@@ -319,7 +319,7 @@ impl<'b> Encoded<'b> {
         period: Period,
         value: impl Fn(Content<'b>) -> Result<T, DecodeError>,
     ) -> Result<Steps<T>, DecodeError> {
-        let mut pieces = SmallVec::<[_; 4]>::new();
+        let mut pieces = SmallVec::<_, 4>::new();
         self.each(is_ahead, period, |piece, content| {
             pieces.push((piece, value(content)?));
             Ok(())
@@ -347,7 +347,7 @@ impl<'b> Encoded<'b> {
     }
 
     /// The contents in which the element holds, each once, ascending.
-    pub(super) fn holding(self) -> Result<SmallVec<[Content<'b>; 4]>, DecodeError> {
+    pub(super) fn holding(self) -> Result<SmallVec<Content<'b>, 4>, DecodeError> {
         let mut contents = SmallVec::new();
         for is_ahead in [true]
             .into_iter()

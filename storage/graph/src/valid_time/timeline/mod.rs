@@ -279,7 +279,7 @@ impl ElementState {
     }
 
     /// The states that it has at any time, each once. Where that is the state itself, it keeps its timeline.
-    pub(crate) fn at_any_time(&self) -> SmallVec<[Cow<'_, Self>; 2]> {
+    pub(crate) fn at_any_time(&self) -> SmallVec<Cow<'_, Self>, 2> {
         let all = || -> Result<_, DecodeError> {
             let (state, mut states) = (self.finished()?, SmallVec::new());
             for content in Encoded::of(&state).holding()? {

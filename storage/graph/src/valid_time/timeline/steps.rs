@@ -1,12 +1,12 @@
 //! Values that change at some instants.
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::Period;
 use crate::ids::SystemTime;
 
 /// Values with their first instants. One period takes three.
-type List<T> = SmallVec<[(SystemTime, T); 4]>;
+type List<T> = SmallVec<(SystemTime, T), 4>;
 
 /// A value for every instant, which changes at some of them.
 #[derive(Clone, Debug, PartialEq)]
@@ -14,7 +14,7 @@ pub(crate) struct Steps<T>(pub(super) List<T>);
 
 impl<T: Clone + PartialEq> Steps<T> {
     pub fn always(value: T) -> Self {
-        Self(smallvec![(Period::ALWAYS.from, value)])
+        Self(SmallVec::inline([(Period::ALWAYS.from, value)]))
     }
 
     /// The values of some periods, which ascend and do not overlap, and the default elsewhere.
@@ -89,7 +89,7 @@ impl<T: Clone + PartialEq> Steps<T> {
         // Other steps are not looked at, so that changes cost by their number.
         let near = first.saturating_sub(1)..self.0.len().min(end.max(first) + 1);
         let distinct = Self::beginning(self.0.drain(near.clone()).collect());
-        self.0.insert_many(near.start, distinct.0);
+        self.0.splice(near.start..near.start, distinct.0);
     }
 
     /// Changes the values within a period to those that another has there, where `change` tells from both.
@@ -100,8 +100,7 @@ impl<T: Clone + PartialEq> Steps<T> {
         mut change: impl FnMut(&T, &U) -> T,
     ) {
         let others = other.0.iter().map(|(from, _)| *from);
-        let mut starts =
-            SmallVec::<[_; 12]>::from_iter(others.filter(|from| period.contains(*from)));
+        let mut starts = SmallVec::<_, 12>::from_iter(others.filter(|from| period.contains(*from)));
         starts.extend(self.0.iter().map(|(from, _)| *from));
         starts.extend([period.from].into_iter().chain(period.to));
         starts.sort();

@@ -1,8 +1,7 @@
 //! Filtered reads by id. A hidden element does not exist, and a hidden property is absent.
 
+use std::iter::repeat_n;
 use std::sync::Arc;
-
-use smallvec::smallvec;
 
 use super::mask::{Id, Kept, Mask};
 use super::{GraphRead, Keys};
@@ -161,7 +160,7 @@ impl GraphRead {
         let (Some(mask), false) = (&self.mask, self.hides_none(among, Keys::These(&[key]))) else {
             return Ok(());
         };
-        let mut kept: Kept = smallvec![true; ids.len()];
+        let mut kept: Kept = repeat_n(true, ids.len()).collect();
         keep_visible(mask, &self.raw, among, ids, &mut kept)?;
         mask.keep_readable(&self.raw, (key, among), ids, &mut kept)?;
         // A dictionary also has the strings of elements that were not asked for.

@@ -18,7 +18,7 @@ use crate::visibility::Visibility;
 use crate::visibility::resolved::{Attributes, ReadRights, Resolved, passes};
 
 /// For each element of a batch, whether it is kept.
-pub(super) type Kept = SmallVec<[bool; 64]>;
+pub(super) type Kept = SmallVec<bool, 64>;
 
 /// A visibility, applied to one graph.
 pub(super) struct Mask {
@@ -175,7 +175,7 @@ impl Mask {
         if raw.written_in(T::SPACE).is_none() {
             return evaluate(raw, predicate, ids, kept);
         }
-        let mut holds = Kept::from_slice(kept);
+        let mut holds = Kept::from(&*kept);
         evaluate(&raw.below(Sequence(0)), predicate, ids, &mut holds)?;
         for ((id, is_kept), holds) in ids.iter().zip(kept).zip(holds) {
             *is_kept = holds || (*is_kept && raw.is_created_here((*id).into()));
@@ -218,7 +218,7 @@ impl Mask {
         if self.shows_all_nodes() {
             return Ok(());
         }
-        let mut ends = [(); 2].map(|()| SmallVec::<[NodeId; 16]>::with_capacity(ids.len()));
+        let mut ends = [(); 2].map(|()| SmallVec::<NodeId, 16>::with_capacity(ids.len()));
         for (id, is_kept) in ids.iter().zip(&mut *kept) {
             let found = if *is_kept {
                 stored_ends(raw, *id)?
@@ -285,7 +285,7 @@ fn evaluate<T: Id>(
     }
     // Leaves those for which a predicate does not hold.
     let refute = |predicate, kept: &mut [bool]| {
-        let mut holds = Kept::from_slice(kept);
+        let mut holds = Kept::from(&*kept);
         evaluate(raw, predicate, ids, &mut holds)?;
         kept.iter_mut()
             .zip(holds)
@@ -322,7 +322,7 @@ fn evaluate<T: Id>(
             is_any: true,
             parts,
         } => {
-            let mut refuted = Kept::from_slice(kept);
+            let mut refuted = Kept::from(&*kept);
             for part in parts {
                 refute(part, &mut refuted)?;
             }

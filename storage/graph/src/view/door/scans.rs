@@ -3,9 +3,10 @@
 //! A scan or seek fills the caller's buffer in batches, and keeps its position as plain data in a [`ScanCursor`]. A batch
 //! may be short or empty although the cursor is not done.
 
+use std::iter::repeat_n;
 use std::ops::Bound;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::mask::{Kept, Mask};
 use super::{GraphRead, Keys};
@@ -38,7 +39,7 @@ impl GraphRead {
         loop {
             let before = out.len();
             let scanned = scan(cursor, end - before, out);
-            let mut kept: Kept = smallvec![true; out.len() - before];
+            let mut kept: Kept = repeat_n(true, out.len() - before).collect();
             if let Err(error) = scanned.and_then(|()| keep(mask, &out[before..], &mut kept)) {
                 out.truncate(first);
                 return Err(error);
@@ -204,8 +205,8 @@ impl GraphRead {
         let done =
             self.raw
                 .seek_each(index, values, limit.saturating_sub(out.len()), &mut found)?;
-        let ids = SmallVec::<[NodeId; 16]>::from_iter(found.iter().map(|(_, node)| *node));
-        let mut kept: Kept = smallvec![true; ids.len()];
+        let ids = SmallVec::<NodeId, 16>::from_iter(found.iter().map(|(_, node)| *node));
+        let mut kept: Kept = repeat_n(true, ids.len()).collect();
         self.keep_indexed_nodes(mask, index, &ids, &mut kept)?;
         keep_taken(&mut found, &kept);
         out.append(&mut found);
@@ -307,10 +308,10 @@ impl GraphRead {
             Some(other) => self.raw.expand_into(node, direction, types, other, add)?,
             None => self.raw.expand(node, direction, types, add)?,
         }
-        let mut kept: Kept = smallvec![true; found.len()];
-        let neighbours = SmallVec::<[NodeId; 32]>::from_iter(found.iter().map(|it| it.0));
+        let mut kept: Kept = repeat_n(true, found.len()).collect();
+        let neighbours = SmallVec::<NodeId, 32>::from_iter(found.iter().map(|it| it.0));
         mask.keep_nodes(&self.raw, Among::Nodes(None), &neighbours, &mut kept)?;
-        let ids = SmallVec::<[RelationshipId; 32]>::from_iter(found.iter().map(|it| it.1));
+        let ids = SmallVec::<RelationshipId, 32>::from_iter(found.iter().map(|it| it.1));
         mask.keep_but_for_ends(&self.raw, Among::Relationships(types), &ids, &mut kept)?;
         keep_taken(&mut found, &kept);
         Ok(found)
@@ -335,7 +336,7 @@ impl GraphRead {
         let needs_ids = with_relationships || traverse.decided(among) != Some(true);
         let (mut found, room) = (Expansion::default(), limit.saturating_sub(out.len()));
         let done = raw.expand_batch(nodes, direction, types, needs_ids, room.max(1), &mut found)?;
-        let mut origins: Kept = smallvec![true; done];
+        let mut origins: Kept = repeat_n(true, done).collect();
         mask.keep_nodes(raw, Among::Nodes(None), &nodes[..done], &mut origins)?;
         let mut kept = Kept::from_iter(found.rows.iter().map(|row| origins[*row as usize]));
         mask.keep_nodes(raw, Among::Nodes(None), &found.neighbours, &mut kept)?;
@@ -368,7 +369,7 @@ impl OrderedSeek {
     ) -> Result<Vec<ElementId>, GraphError> {
         let mut found = self.next_raw_page(&read.raw, limit)?;
         if let Some(mask) = &read.mask {
-            let mut kept: Kept = smallvec![true; found.len()];
+            let mut kept: Kept = repeat_n(true, found.len()).collect();
             read.keep_indexed(mask, self.index(), &found, &mut kept)?;
             keep_taken(&mut found, &kept);
         }

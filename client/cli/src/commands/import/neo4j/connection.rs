@@ -104,6 +104,7 @@ impl Server {
         stream: TcpStream,
     ) -> Result<StreamOwned<ClientConnection, TcpStream>, String> {
         let host = &self.address.host;
+        #[expect(deprecated, reason = "see docs/decisions/0011-tls.md")]
         let config =
             ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
                 .with_safe_default_protocol_versions()

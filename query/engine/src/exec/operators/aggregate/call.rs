@@ -229,7 +229,7 @@ impl Aggregate {
             return self.accumulators.add(rows);
         };
         let groups = rows.groups.map(group_column);
-        let columns: SmallVec<[&Vector; 3]> = [rows.argument]
+        let columns: SmallVec<&Vector, 3> = [rows.argument]
             .into_iter()
             .chain(rows.second)
             .chain(&groups)

@@ -46,8 +46,7 @@ impl DistinctState {
         if self.keys.len() == 0 {
             self.keys = KeyTable::new(slots.len());
         }
-        let columns: SmallVec<[&Vector; 8]> =
-            slots.iter().map(|slot| batch.column(*slot)).collect();
+        let columns: SmallVec<&Vector, 8> = slots.iter().map(|slot| batch.column(*slot)).collect();
         if self.overflow.is_none() && context.should_spill(self.keys.bytes(), self.charged) {
             self.overflow = Overflow::open("Distinct", slots.to_vec(), self.charged, context);
         }

@@ -33,7 +33,7 @@ impl Lists {
     pub(super) fn add(&mut self, rows: Rows<'_>, wanted: usize) -> usize {
         let (first, mut kept) = (
             self.items.len(),
-            SmallVec::<[u32; 32]>::with_capacity(rows.count),
+            SmallVec::<u32, 32>::with_capacity(rows.count),
         );
         for (row, group) in rows.known() {
             if self.lengths[group] < wanted {

@@ -145,7 +145,7 @@ impl AggregateState {
         let vectors = keys
             .iter()
             .map(|(_, key)| eval(key, batch, context))
-            .collect::<Result<SmallVec<[_; 4]>, _>>()?;
+            .collect::<Result<SmallVec<_, 4>, _>>()?;
         if let [vector] = &vectors[..]
             && let Vector::Dictionary { codes, values } = &**vector
             && calls.iter().all(|call| call.arguments.is_empty())

@@ -139,7 +139,7 @@ impl Known {
         if !new.is_empty() {
             let nodes = batch.gather(&new, &[self.slot]);
             let vectors = keys.iter().map(|(_, key)| eval(key, &nodes, context));
-            let vectors = vectors.collect::<Result<SmallVec<[_; 4]>, _>>()?;
+            let vectors = vectors.collect::<Result<SmallVec<_, 4>, _>>()?;
             self.groups.extend(groups.of_rows(&vectors, nodes.rows));
         }
         for place in &mut places {

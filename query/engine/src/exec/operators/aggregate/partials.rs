@@ -264,7 +264,7 @@ impl RowParts<'_> {
         context.tick(found.rows)?;
         let saved = context.enter(self.step, false);
         let keys = self.keys.iter().map(|key| eval(key, found, context));
-        let keys = keys.collect::<Result<SmallVec<[_; 4]>, _>>()?;
+        let keys = keys.collect::<Result<SmallVec<_, 4>, _>>()?;
         let (new, numbers) = if keys.is_empty() {
             (
                 Vec::from_iter(self.parts.rows.is_empty().then_some(0)),

@@ -89,7 +89,7 @@ fn wanted(
     walk: &Walk,
     labels: &[LabelToken],
     context: &Context<'_>,
-) -> Option<SmallVec<[EndLabel; 4]>> {
+) -> Option<SmallVec<EndLabel, 4>> {
     let is_reached = |end: &Direction| walk.direction != Some(*end);
     let ends = Direction::ALL.into_iter().filter(is_reached);
     let each = ends.flat_map(|end| labels.iter().map(move |label| (end, label)));

@@ -41,11 +41,11 @@ use crate::rules::Rule;
 
 /// The relationships that a walk must not use again.
 pub(crate) struct Exclusions<'b> {
-    columns: SmallVec<[&'b Vector; 4]>,
+    columns: SmallVec<&'b Vector, 4>,
 }
 
 /// Those of one row.
-pub(crate) type Excluded = SmallVec<[RelationshipId; 4]>;
+pub(crate) type Excluded = SmallVec<RelationshipId, 4>;
 
 impl<'b> Exclusions<'b> {
     pub(crate) fn new(walk: &Walk, batch: &'b Batch) -> Self {

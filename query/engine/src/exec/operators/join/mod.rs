@@ -49,7 +49,7 @@ fn matches<'h, T: Copy + Ord + 'h, Found: Iterator<Item = T> + 'h>(
 
 /// The items of ascending lists. They are merged as they are drawn, as the first may be enough.
 fn merged<T: Copy + Ord>(
-    mut lists: SmallVec<[impl Iterator<Item = T>; 1]>,
+    mut lists: SmallVec<impl Iterator<Item = T>, 1>,
 ) -> impl Iterator<Item = T> {
     let (mut heads, mut last) = (BinaryHeap::new(), None);
     if lists.len() > 1 {

@@ -50,7 +50,7 @@ pub(crate) struct Demand<'a> {
 struct Reached {
     depth: u32,
     /// The nodes before it and the relationships from there.
-    parents: SmallVec<[Step; 1]>,
+    parents: SmallVec<Step, 1>,
 }
 
 /// The search from one side.
@@ -125,7 +125,7 @@ impl Side {
             Entry::Vacant(place) => {
                 place.insert(Reached {
                     depth: self.depth,
-                    parents: SmallVec::from_buf([(origin, id)]),
+                    parents: SmallVec::inline([(origin, id)]),
                 });
                 self.frontier.push(node);
             }
@@ -148,7 +148,7 @@ pub(crate) fn ways<'s>(
     steps_of: impl Fn(NodeId) -> Option<&'s [Step]>,
 ) -> impl Iterator<Item = Vec<RelationshipId>> {
     // For each node of the last way, its steps from the one that was taken on.
-    let (mut taken, mut next) = (SmallVec::<[&[Step]; 8]>::new(), Some(start));
+    let (mut taken, mut next) = (SmallVec::<&[Step], 8>::new(), Some(start));
     std::iter::from_fn(move || {
         while next.is_none() {
             if let [_, others @ ..] = taken.pop()?

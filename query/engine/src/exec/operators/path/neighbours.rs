@@ -25,7 +25,7 @@ pub(crate) struct Neighbours<'q> {
     /// The same before the tests have narrowed them. A search weighs its ends by these, which decides among paths of one length.
     pub(super) planned_types: Option<Vec<TypeId>>,
     /// The tests with what they read of the row.
-    each: SmallVec<[(&'q Each, Vec<Slot>); 1]>,
+    each: SmallVec<(&'q Each, Vec<Slot>), 1>,
     exclusions: Exclusions<'q>,
     pub(crate) batch: &'q Batch,
 }

@@ -42,7 +42,7 @@ struct Reached {
     /// How many were reached before it.
     rank: u32,
     /// The nodes before it and the relationships from there; just one for one path.
-    parents: SmallVec<[Step; 1]>,
+    parents: SmallVec<Step, 1>,
 }
 
 /// The nodes within some steps of a root. Empty until it has begun.
@@ -174,7 +174,7 @@ fn meet(
     new: usize,
     wanted: Demand<'_>,
     context: &mut Context<'_>,
-) -> Result<SmallVec<[NodeId; 1]>, QueryError> {
+) -> Result<SmallVec<NodeId, 1>, QueryError> {
     loop {
         let frontier = trees[new].frontier.iter().copied();
         let met = frontier.filter_map(|node| {
@@ -212,7 +212,7 @@ fn meet(
 
 /// The paths of a row: for each of their nodes the steps that lead on, in order.
 #[derive(Default)]
-struct Paths(ByNode<SmallVec<[Step; 1]>>);
+struct Paths(ByNode<SmallVec<Step, 1>>);
 
 impl Paths {
     /// Becomes those through some nodes that two trees have.
@@ -221,7 +221,7 @@ impl Paths {
         self.0
             .extend(met.iter().map(|node| (*node, SmallVec::new())));
         for (side, tree) in trees.iter().enumerate() {
-            let mut open = SmallVec::<[NodeId; 8]>::from_slice(met);
+            let mut open = SmallVec::<NodeId, 8>::from(met);
             while let Some(node) = open.pop() {
                 for &(parent, id) in tree.reached.get(&node).map_or(&[][..], |it| &it.parents) {
                     if self.0.try_insert(parent, SmallVec::new()).is_ok() {

@@ -273,7 +273,7 @@ impl Found<'_, '_, '_> {
         let Some((last, before)) = steps.split_last() else {
             return self.end(end, context);
         };
-        let path: SmallVec<[_; 8]> = before.iter().map(|(_, id)| *id).collect();
+        let path: SmallVec<_, 8> = before.iter().map(|(_, id)| *id).collect();
         self.back_to(0);
         self.trails(&path, &[*last], context)
     }

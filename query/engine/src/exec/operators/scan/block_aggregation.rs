@@ -28,10 +28,10 @@ pub(super) struct BlockAggregation {
 
 enum Form {
     /// The property of each call that does not count rows.
-    Sums(SmallVec<[KeyId; 4]>),
+    Sums(SmallVec<KeyId, 4>),
     /// Its keys and calls as they read a batch that has each property in the slot of its place.
     Columns {
-        properties: SmallVec<[KeyId; 4]>,
+        properties: SmallVec<KeyId, 4>,
         keys: Vec<(Slot, Expression)>,
         calls: Vec<AggregateCall>,
     },
@@ -67,7 +67,7 @@ impl Form {
             (Aggregator::Sum | Aggregator::Avg, [of]) if !call.distinct => key_of(of),
             _ => None,
         });
-        let summed: SmallVec<_> = summed.collect::<Option<_>>()?;
+        let summed: SmallVec<_, _> = summed.collect::<Option<_>>()?;
         (!summed.is_empty()).then_some(Self::Sums(summed))
     }
 
@@ -139,7 +139,7 @@ impl BlockAggregation {
         let mut batch = Batch::of_rows(found.count());
         if let Form::Sums(summed) = &self.form {
             let sums = summed.iter().map(|key| context.read().sum_of(found, *key));
-            match sums.collect::<Option<SmallVec<[_; 4]>>>() {
+            match sums.collect::<Option<SmallVec<_, 4>>>() {
                 Some(sums) => state.push_sums(batch.rows, sums),
                 // They are no integers, and those of the other blocks are likely to be the same.
                 None => match Form::of(operator, slot, false, context) {

@@ -181,7 +181,7 @@ impl Pushdown {
             return Ok(false);
         }
         context.rules.note(Rule::ScanAggregatePushdown);
-        let entered: SmallVec<[_; 4]> = found.tested().iter().copied().chain([rows]).collect();
+        let entered: SmallVec<_, 4> = found.tested().iter().copied().chain([rows]).collect();
         rest.push_past(&entered, context, Batch::default())?;
         Ok(true)
     }
@@ -229,7 +229,7 @@ fn labels_of_end(
     operator: &Operator,
     scan: &RelationshipScan,
     context: &Context<'_>,
-) -> Option<(Direction, SmallVec<[LabelId; 4]>)> {
+) -> Option<(Direction, SmallVec<LabelId, 4>)> {
     let ends = Direction::ALL.into_iter().zip([scan.start, scan.end]);
     let mut asked = ends.filter_map(|(end, slot)| Some((end, operator.labels_of(slot)?)));
     let (end, labels) = asked.next()?;

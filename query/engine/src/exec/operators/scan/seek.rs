@@ -321,7 +321,7 @@ fn seek_batch(
 /// What the values of one row make of a seek.
 enum Entry {
     /// Equal to one of these, which differ.
-    Values(SmallVec<[Value; 1]>),
+    Values(SmallVec<Value, 1>),
     Range(Bound<Value>, Bound<Value>),
     Prefix(Arc<str>),
 }

@@ -115,7 +115,7 @@ impl SortState {
             return parts.try_for_each(|part| self.push((keys, limit), next, part, live, context));
         }
         let first_values = eval(&first.expression, &batch, context)?;
-        let mut values = SmallVec::<[Vector; 4]>::new();
+        let mut values = SmallVec::<Vector, 4>::new();
         let selected = match self.limit {
             Some(limit) => self.leading(first, &first_values, batch.rows, limit)?,
             None => candidates(&batch, (first, &first_values), next, context)

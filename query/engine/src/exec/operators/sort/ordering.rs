@@ -66,7 +66,7 @@ fn put_first(mut order: &mut [u32], keys: &[Key<'_>], limit: usize) {
             .0;
     }
     // The runs of rows that are equal so far, with the keys that are left to tell them apart.
-    let mut runs = SmallVec::<[_; 4]>::from_iter([(order, keys)]);
+    let mut runs = SmallVec::<_, 4>::from_iter([(order, keys)]);
     while let Some((mut rows, keys)) = runs.pop() {
         let Some((key, sorted)) = keys.first().and_then(|key| Some((key, key.sorted(rows)?)))
         else {

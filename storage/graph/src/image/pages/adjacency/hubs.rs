@@ -22,7 +22,7 @@ const SCATTERED_COST: usize = 24;
 const SUMMARIES_MAX: usize = 3;
 
 /// Relationships in their order, and whether they are there.
-pub(super) type Changed = SmallVec<[(Row, bool); 16]>;
+pub(super) type Changed = SmallVec<(Row, bool), 16>;
 
 /// The summaries of the nodes of a page, the one that was made last at the end.
 pub(super) type Hubs = RwLock<BTreeMap<u64, Vec<Arc<Summary>>>>;
@@ -143,7 +143,7 @@ impl AdjacencyPage {
         if let Some(summary) = summary {
             summary
                 .rows(types, other)
-                .for_each(|rows| changed.extend_from_slice(rows));
+                .for_each(|rows| changed.extend_from_slice_copy(rows));
         }
         // The newest change of a relationship counts; a stable sort keeps it before older ones.
         changed.sort_by_key(|(row, _)| *row);

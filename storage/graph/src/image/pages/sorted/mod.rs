@@ -60,7 +60,7 @@ struct Changed {
     /// Where the base has the row; if empty, where it would have it.
     place: Range<usize>,
     /// From which versions on it is there or not, ascending.
-    states: SmallVec<[(u64, bool); 1]>,
+    states: SmallVec<(u64, bool), 1>,
 }
 
 impl Changed {
@@ -186,7 +186,7 @@ impl SortedPage {
             return ControlFlow::Continue(());
         }
         let mut next = self.base.before(lower);
-        let mut from = (!self.delta.is_empty()).then(|| Key::from_slice(lower));
+        let mut from = (!self.delta.is_empty()).then(|| Key::from(lower));
         while let Some(lower) = from.take() {
             let ordered = self.ordered.read();
             let mut changes = within(&ordered, (&lower, upper));
@@ -194,11 +194,11 @@ impl SortedPage {
                 .map(|(row, changed)| {
                     (
                         changed.place.clone(),
-                        changed.is_there(version).then(|| Key::from_slice(row)),
+                        changed.is_there(version).then(|| row.clone()),
                     )
                 })
                 .collect();
-            from = changes.next().map(|(row, _)| Key::from_slice(row));
+            from = changes.next().map(|(row, _)| row.clone());
             drop(ordered);
             for (place, row) in copied {
                 if next < place.start {
@@ -234,7 +234,7 @@ impl SortedPage {
             let last = match run {
                 Run::Changed(row) => {
                     out.push(make(parts(row).1));
-                    (room == 1).then(|| Key::from_slice(row))
+                    (room == 1).then(|| Key::from(row))
                 }
                 Run::Base(rows) if self.lives.is_none() => {
                     let end = rows.start + room.min(rows.len());
@@ -274,7 +274,7 @@ impl SortedPage {
         mut visit: impl FnMut(&[u8]) -> Result<Skipping, GraphError>,
     ) -> Result<(), GraphError> {
         let part = (!part.is_empty()).then(|| Finder::new(part));
-        let (mut lower, mut row) = (Key::from_slice(lower), Vec::new());
+        let (mut lower, mut row) = (Key::from(lower), Vec::new());
         let mut take = |row: &[u8]| match visit(row) {
             Ok(ControlFlow::Continue(None)) => ControlFlow::Continue(()),
             other => ControlFlow::Break(other),

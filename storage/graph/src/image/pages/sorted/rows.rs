@@ -90,8 +90,8 @@ impl SortedRows {
     }
 
     pub fn row(&self, at: usize) -> Key {
-        let mut row = Key::from_slice(self.values.get(self.value_of(at)));
-        row.extend_from_slice(&self.elements.get(at).to_be_bytes());
+        let mut row = Key::from(self.values.get(self.value_of(at)));
+        row.extend_from_slice_copy(&self.elements.get(at).to_be_bytes());
         row
     }
 

@@ -42,7 +42,7 @@ impl Scanner<'_> {
         let heap = |row: &Key| if row.spilled() { row.len() } else { 0 };
         let bounds = self.bounds.at_most(2 * self.page_bytes_max);
         let mut gathering = Gathering::new(version, recorded, bounds, heap);
-        self.gather_set(set, &mut gathering, |row| Ok(Key::from_slice(row)))?;
+        self.gather_set(set, &mut gathering, |row| Ok(Key::from(row)))?;
         let (entries, from, to) = gathering.finish();
         Ok(Interval {
             page: SortedPage::of_interval(entries),

@@ -49,7 +49,7 @@ fn check(page: &SortedPage, version: u64, rows: &BTreeSet<Key>, random: &mut Std
     for skips in [false, true] {
         let mut found = Vec::new();
         let visit = |row: &[u8]| {
-            found.push(Key::from_slice(row));
+            found.push(Key::from(row));
             Ok(ControlFlow::Continue(
                 skips.then(|| prefix_end(parts(row).0).to_vec()),
             ))
@@ -115,7 +115,7 @@ fn too_many_changes_are_left_to_the_store() {
     let page = SortedPage::default();
     for element in 0..=u64::from(ORDERED_MAX) {
         page.delta
-            .append(0, 5, (Key::from_slice(&element.to_be_bytes()), true));
+            .append(0, 5, (Key::from(&element.to_be_bytes()), true));
     }
     assert!(page.absorb(5, Arc::default()).is_none());
     assert!(page.is_ordered(4) && !page.is_ordered(5));

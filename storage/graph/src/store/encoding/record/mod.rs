@@ -227,7 +227,7 @@ fn put_properties(
         put(key.0, widths(flags).0, out);
     }
     let start = out.len();
-    let mut offsets = SmallVec::<[u32; 16]>::new();
+    let mut offsets = SmallVec::<u32, 16>::new();
     for (at, (_, value)) in properties.iter().enumerate() {
         if at > 0 {
             let bytes = out.len() - start;

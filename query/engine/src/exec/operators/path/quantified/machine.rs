@@ -29,7 +29,7 @@ use crate::plan::path_program::{PathProgram, Restriction, Segment};
 use crate::plan::{Expression, Slot};
 
 /// The relationships of one repetition with the nodes they lead to.
-pub(super) type Iteration = SmallVec<[Step; 1]>;
+pub(super) type Iteration = SmallVec<Step, 1>;
 
 /// How far a match has come, in the direction of the walk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -247,7 +247,7 @@ impl<'q> Machine<'q> {
         let Some(hop) = line.hops.get(at) else {
             return emit(done, context);
         };
-        let mut found: SmallVec<[Step; 16]> = SmallVec::new();
+        let mut found: SmallVec<Step, 16> = SmallVec::new();
         self.neighbours(line, start, row, done, &mut found, context)?;
         debug_assert!(hop.types.is_some() || found.is_empty());
         // What is left of a neighbourhood is held while the hops behind it are walked.
@@ -279,7 +279,7 @@ impl<'q> Machine<'q> {
         start: NodeId,
         row: usize,
         done: &Iteration,
-        found: &mut SmallVec<[Step; 16]>,
+        found: &mut SmallVec<Step, 16>,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
         let Some(hop) = line.hops.get(done.len()) else {

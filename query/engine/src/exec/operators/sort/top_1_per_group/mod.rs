@@ -66,7 +66,7 @@ fn group_columns<'b>(
     next: &Operator,
     rows: &'b Batch,
     context: &Context<'_>,
-) -> Option<SmallVec<[&'b Vector; 4]>> {
+) -> Option<SmallVec<&'b Vector, 4>> {
     let Operator::Aggregate {
         keys, aggregates, ..
     } = next

@@ -58,7 +58,7 @@ impl Runs {
         let keys = given.keys(&columns, batch.rows);
         // What is made for a time need not be found at its beginning.
         let may_repeat = context.stated.valid.is_none();
-        let (mut starts, mut firsts) = (Rows::from_slice(&[0]), Rows::with_capacity(batch.rows));
+        let (mut starts, mut firsts) = (Rows::from(&[0]), Rows::with_capacity(batch.rows));
         let (mut start, mut of_keys) = (0, vec![None; keys.new.len()]);
         for (row, key) in (0..).zip(keys.numbers) {
             let of_key = &mut of_keys[key as usize];

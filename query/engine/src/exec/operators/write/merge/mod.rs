@@ -37,7 +37,7 @@ pub(crate) struct Merge<'p> {
 }
 
 /// Rows of a batch by their numbers.
-type Rows = SmallVec<[u32; 4]>;
+type Rows = SmallVec<u32, 4>;
 
 /// The matches of some rows of a batch: those that were found, then those that were made.
 #[derive(Default)]
