@@ -47,7 +47,8 @@ async fn write(cluster: &Cluster<'_>, known: &Shared, seed: u64, client: u64, en
             match outcome {
                 Ok(Ok(())) => drop(known.borrow_mut().acknowledged.insert(number)),
                 Ok(Err(Lost::NotCommitted)) => drop(known.borrow_mut().refused.insert(number)),
-                _ if cluster.plant == Plant::BlindRetries => {
+                // The last faults are healed only after all clients have stopped.
+                _ if cluster.plant == Plant::BlindRetries && Instant::now() < end => {
                     sleep(Duration::from_millis(100)).await;
                     continue;
                 }
