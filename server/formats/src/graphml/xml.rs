@@ -6,6 +6,7 @@ use std::path::Path;
 
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
+use retrograph_errors::chain;
 use retrograph_ingest::Input;
 
 use crate::invalid;
@@ -79,7 +80,7 @@ impl Xml {
                     "a tag or a text is longer than the limit of {PIECE_BYTES_MAX} bytes"
                 )));
             }
-            let event = event.map_err(|error| wrong(&error))?;
+            let event = event.map_err(|error| wrong(&chain(&error)))?;
             if !matches!(event, Event::End(_)) {
                 self.line += event.matches('\n').count() as u64;
             }
@@ -89,7 +90,7 @@ impl Xml {
                 }
                 Event::Start(start) => {
                     self.depth += 1;
-                    Piece::Open(tag(&start).map_err(|error| wrong(&error))?)
+                    Piece::Open(tag(&start).map_err(|error| wrong(&chain(&error)))?)
                 }
                 Event::End(_) => {
                     self.depth = self.depth.saturating_sub(1);
