@@ -210,10 +210,14 @@ fn a_batch_does_not_read_all_relationships_of_hubs_for_a_few() {
 }
 
 #[test]
-fn one_pass_over_a_block_yields_the_pages_of_both_directions() {
-    let mut options = GraphOptions::default();
-    options.images.background = false;
-    let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
+fn after_opening_one_pass_yields_the_pages_of_both_directions() {
+    let store = Arc::new(MemoryStore::new());
+    let open = || {
+        let mut options = GraphOptions::default();
+        options.images.background = false;
+        Graph::loopback(store.clone(), options).unwrap()
+    };
+    let graph = open();
     let transaction = graph.begin(Isolation::Snapshot);
     let type_id = transaction.type_id("T").unwrap();
     let nodes =
@@ -224,7 +228,8 @@ fn one_pass_over_a_block_yields_the_pages_of_both_directions() {
             .unwrap();
     }
     transaction.commit(CommitInfo::default()).unwrap();
-    graph.clear_images();
+    drop(graph);
+    let graph = open();
     let neighbours = |direction| {
         let mut found = Expansion::default();
         let read = graph.read_latest();

@@ -319,12 +319,12 @@ impl Shared {
     }
 
     /// Builds the page of the present for one direction of a block. A pass over the rows reads both directions, so it yields the other
-    /// page too if that is missing and there is memory to spare.
+    /// page too if the warm-up would build that page later.
     fn missed_adjacency(&self, block: u64, direction: Direction) -> Result<()> {
         let other = What::Adjacency(direction.reverse(), block);
         let is_both = self.options.memory.has_spare()
             && !self.adjacency.iter().any(|of| of.has_present(block))
-            && self.requests.lock().claim(other);
+            && self.requests.lock().claim_from_warm_up(block, other);
         if !is_both {
             return self.present_adjacency(block, &[direction]);
         }

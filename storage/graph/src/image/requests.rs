@@ -326,9 +326,13 @@ impl Requests {
         self.queue.remove(place)
     }
 
-    /// Notes that the caller builds a page of the present, unless another thread does. Returns whether the caller is to build it.
-    pub fn claim(&mut self, what: What) -> bool {
-        self.take_queued(what).is_some() || self.queued.insert((what, When::Present), 0).is_none()
+    /// Lets the caller build an adjacency page of a block that the warm-up has yet to reach, unless another thread is building the page.
+    /// Returns whether the caller is to build it.
+    pub fn claim_from_warm_up(&mut self, block: u64, page: What) -> bool {
+        let mut later = self.later.iter();
+        later.any(|task| matches!(task, Task::Adjacency(of) if *of == block))
+            && (self.take_queued(page).is_some()
+                || self.queued.insert((page, When::Present), 0).is_none())
     }
 
     /// Lets no page be got from a source for being missed for so much longer.
