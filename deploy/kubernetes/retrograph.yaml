@@ -180,7 +180,11 @@ spec:
             - {name: data, mountPath: /var/lib/retrograph}
             - {name: configuration, mountPath: /etc/retrograph/retrograph.toml, subPath: retrograph.toml}
             - {name: tls, mountPath: /etc/retrograph/tls, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        # The root file system is read-only, and the downloads of LOAD CSV need a temporary folder.
+        - name: tmp
+          emptyDir: {}
         - name: configuration
           configMap: {name: retrograph}
         - name: tls

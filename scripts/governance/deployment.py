@@ -17,7 +17,8 @@ from .tools import Tools
 
 UNITS = ROOT / "deploy/systemd"
 TIMERS = "retrograph-propose", "retrograph-report", "retrograph-digest"
-INSTALLED = "/usr/local/bin/retrograph"
+# systemd looks for a bare name in /usr/local/bin and in /usr/bin, where the Debian package puts the program.
+START = "ExecStart=retrograph"
 
 
 def check(program: Program, report: Report, tools: Tools) -> None:
@@ -33,7 +34,7 @@ def check(program: Program, report: Report, tools: Tools) -> None:
 def systemd_accepts_the_units(program: Program) -> None:
     names = [f"{name}.{kind}" for name in TIMERS for kind in ("service", "timer")]
     for name in names:
-        (program.folder / name).write_text((UNITS / name).read_text().replace(INSTALLED, str(program.path)))
+        (program.folder / name).write_text((UNITS / name).read_text().replace(START, f"ExecStart={program.path}"))
     done = subprocess.run(["systemd-analyze", "verify", *names], cwd=program.folder, capture_output=True, text=True, check=False)
     assert done.returncode == 0 and "retrograph" not in done.stderr, done
 
@@ -42,7 +43,7 @@ def the_program_knows_the_options_of(program: Program, name: str) -> None:
     """The settings name hosts that do not exist, so the command only gets as far as its help."""
     settings = dict(re.findall(r"^(\w+)=(.*)", (UNITS / "retrograph-governance.env").read_text(), re.MULTILINE))
     unit = (UNITS / f"{name}.service").read_text().replace("\\\n", "")
-    [command] = re.findall(f"^ExecStart={INSTALLED} (.*)", unit, re.MULTILINE)
+    [command] = re.findall(f"^{START} (.*)", unit, re.MULTILINE)
     program.run("", *shlex.split(string.Template(command).substitute(settings, STATE_DIRECTORY="state")), "--help")
 
 
