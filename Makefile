@@ -251,8 +251,9 @@ neo4j: build #> Copy a real Neo4j and compare every element (takes JDK 25, Maven
 	scripts/python.sh scripts/test_neo4j_import.py --binary $(TARGET)/release/retrograph
 
 .PHONY: upgrade
-upgrade: build #> Exchange OLD, a released program, for this one in a cluster that is used, with hand-overs and elections
-	scripts/python.sh scripts/test_upgrade.py --old $(OLD) --new $(TARGET)/release/retrograph
+upgrade: build #> Exchange OLD (by default the program of scripts/released.sh) for this one in a cluster that is used
+	old=$(or $(OLD),$$(scripts/released.sh)) && \
+		scripts/python.sh scripts/test_upgrade.py --old "$$old" --new $(TARGET)/release/retrograph
 
 crash: setup test-tools #> Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen
