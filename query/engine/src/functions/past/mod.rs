@@ -5,6 +5,7 @@
 //! transaction itself wrote. They are for whoever may read the past. Rows are made as they are wanted, so that an
 //! answer costs what is taken of it.
 
+mod blame;
 mod changes;
 mod commits;
 mod committed;
@@ -130,6 +131,16 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
                 &commit,
             ],
             history::history,
+        ),
+        procedure(
+            host,
+            "graph.blame",
+            "The commit that gave a `property` of a node or relationship its value or, without a `property`, the commit that \
+             created the element. If retention has removed that change, returns the commit of the oldest state that is kept. \
+             All columns are null if the current transaction has made the change.",
+            (&[("element", Type::Any), ("property", Type::String)], 1),
+            &[&COMMIT, &commit],
+            blame::blame,
         ),
         procedure(
             host,
