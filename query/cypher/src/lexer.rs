@@ -151,6 +151,21 @@ pub fn split_statements(script: &str) -> Vec<&str> {
     statements
 }
 
+/// The keys that a text reads from a variable with a dot, such as `name` in `record.name`, in the order of the text.
+pub fn keys_read_from(text: &str, variable: &str) -> Vec<String> {
+    let name = |token: &Token| match (token.kind, token.span.text(text)) {
+        (TokenKind::Word(_), word) => Some(word.to_owned()),
+        (TokenKind::Quoted, quoted) => Some(quoted[1..quoted.len() - 1].replace("``", "`")),
+        _ => None,
+    };
+    let is_dot = |token: &Token| token.kind == TokenKind::Dot;
+    let tokens = tokenize(text);
+    let accesses = tokens.array_windows().filter(|[before, subject, dot, _]| {
+        !is_dot(before) && is_dot(dot) && name(subject).is_some_and(|name| name == variable)
+    });
+    accesses.filter_map(|[.., key]| name(key)).collect()
+}
+
 /// Whether `text` can be written as an identifier without backticks.
 pub fn is_plain_identifier(text: &str) -> bool {
     let mut characters = text.chars();

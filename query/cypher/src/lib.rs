@@ -30,7 +30,7 @@ mod suggest;
 
 pub use conceal::Concealed;
 pub use diagnostic::{Detail, Diagnostic, ErrorKind, Label, Phase, Position, Report, Severity};
-pub use lexer::split_statements;
+pub use lexer::{keys_read_from, split_statements};
 pub use parser::{HEIGHT_MAX, NESTING_MAX, is_private, parse};
 pub use redact::redact;
 pub use span::Span;
