@@ -9,8 +9,10 @@ use crate::{Graph, Watch};
 /// How betweenness is computed.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// From how many nodes shortest paths are followed, scaled up to all; from all if absent.
+    /// From how many nodes shortest paths are followed; from all if absent.
     pub samples: Option<u32>,
+    /// Whether the scores of the samples are scaled up to all nodes.
+    pub extrapolates: bool,
     /// Chooses the samples.
     pub seed: u64,
     /// Whether the graph was built both ways, so that each pair of nodes is met twice.
@@ -18,7 +20,7 @@ pub struct Options {
 }
 
 /// For each node the sum, over all pairs of other nodes, of the part of their shortest paths that pass it.
-/// Takes a [simple](Graph::simple) graph; weights do not count.
+/// Parallel relationships make different paths; weights do not count.
 ///
 /// Brandes' algorithm: time (nodes × neighbours), or (samples × neighbours); 32 bytes a node.
 ///
@@ -85,8 +87,7 @@ pub fn betweenness<W: Watch>(
     Ok(scaled(score, sources.len(), options))
 }
 
-/// The same where the length of a path is the sum of its weights. Takes the graph of the [lightest](Graph::lightest) relationships,
-/// whose weights are above 0.
+/// The same where the length of a path is the sum of its weights. The weights are above 0.
 ///
 /// # Errors
 ///
@@ -159,9 +160,12 @@ fn sources(count: u32, options: Options) -> Vec<u32> {
     order
 }
 
-/// Scales the scores of so many sources up to all nodes.
+/// Counts each pair once and, if asked, scales the scores of so many sources up to all nodes.
 fn scaled(mut scores: Vec<f64>, sources: usize, options: Options) -> Vec<f64> {
-    let mut scale = scores.len() as f64 / sources.max(1) as f64;
+    let mut scale = match options.extrapolates {
+        true => scores.len() as f64 / sources.max(1) as f64,
+        false => 1.0,
+    };
     if options.is_undirected {
         scale /= 2.0;
     }

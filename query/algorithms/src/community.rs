@@ -13,6 +13,10 @@ pub struct Options {
     pub resolution: f64,
     /// Chooses the order in which nodes are looked at.
     pub seed: u64,
+    /// The most passes over the nodes of one level.
+    pub passes_max: u32,
+    /// A level ends after a pass that raises modularity by no more than this.
+    pub tolerance: f64,
 }
 
 impl Default for Options {
@@ -20,6 +24,8 @@ impl Default for Options {
         Self {
             resolution: 1.0,
             seed: 0,
+            passes_max: PASSES_MAX,
+            tolerance: 0.0,
         }
     }
 }
@@ -98,7 +104,7 @@ pub fn levels<W: Watch>(
     loop {
         watch.hold((52 + 4 * levels.len()) * nodes + 20 * graph.size())?;
         let current = level.as_ref().unwrap_or(graph);
-        let mut moved = one_level(current, options.resolution, &mut random, watch)?;
+        let mut moved = one_level(current, options, &mut random, watch)?;
         let found = renumber(&mut moved);
         for own in &mut community {
             *own = moved[*own as usize];
@@ -118,7 +124,7 @@ pub fn levels<W: Watch>(
 /// Moves nodes until modularity grows no more.
 fn one_level<W: Watch>(
     graph: &Graph,
-    resolution: f64,
+    options: Options,
     random: &mut Random,
     watch: &mut W,
 ) -> Result<Vec<u32>, W::Error> {
@@ -132,8 +138,8 @@ fn one_level<W: Watch>(
     let mut inside = degree.clone();
     let mut tally = Tally::new(nodes as usize);
     let order = random.order(nodes);
-    for _ in 0..PASSES_MAX {
-        let mut has_moved = false;
+    for _ in 0..options.passes_max {
+        let mut gained = 0.0;
         for &node in &order {
             let places = graph.places(node);
             watch.work(1 + places.len())?;
@@ -147,9 +153,11 @@ fn one_level<W: Watch>(
             }
             let weight = degree[node as usize];
             inside[own as usize] -= weight;
-            let gain =
-                |group: u32, to: f64| to - resolution * weight * inside[group as usize] / total;
-            let (mut best, mut most) = (own, gain(own, tally.of(own)));
+            let gain = |group: u32, to: f64| {
+                to - options.resolution * weight * inside[group as usize] / total
+            };
+            let staying = gain(own, tally.of(own));
+            let (mut best, mut most) = (own, staying);
             for &group in &tally.touched {
                 let offered = gain(group, tally.of(group));
                 // A gain that may be rounding moves nobody, or passes might never end.
@@ -161,9 +169,9 @@ fn one_level<W: Watch>(
             }
             inside[best as usize] += weight;
             community[node as usize] = best;
-            has_moved |= best != own;
+            gained += 2.0 * (most - staying) / total;
         }
-        if !has_moved {
+        if gained <= options.tolerance {
             break;
         }
     }

@@ -160,32 +160,6 @@ impl Graph {
         all
     }
 
-    /// The same graph with only the lightest relationship to each neighbour, and no node its own neighbour.
-    ///
-    /// # Errors
-    ///
-    /// If the watch ends it.
-    pub fn lightest<W: Watch>(&self, watch: &mut W) -> Result<Self, W::Error> {
-        watch.hold(self.bytes())?;
-        let mut lightest = Self {
-            first: vec![0],
-            ..Self::default()
-        };
-        for node in 0..self.nodes() {
-            watch.work(1 + self.places(node).len())?;
-            for (neighbour, weight) in self
-                .merged_neighbours(node, f64::min)
-                .into_iter()
-                .filter(|(other, _)| *other != node)
-            {
-                lightest.neighbours.push(neighbour);
-                lightest.weights.push(weight);
-            }
-            lightest.first.push(lightest.neighbours.len() as u32);
-        }
-        Ok(lightest)
-    }
-
     /// The same graph with each neighbour once, in ascending order, no node its own neighbour, and no
     /// weights.
     ///

@@ -399,6 +399,7 @@ fn samples_of_all_nodes_are_exact_and_fixed_by_the_seed() {
     let with = |samples, seed| {
         let options = betweenness::Options {
             samples,
+            extrapolates: true,
             seed,
             is_undirected: true,
         };

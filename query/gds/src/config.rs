@@ -84,6 +84,13 @@ impl<'c> Config<'c> {
         value
     }
 
+    /// Whether the caller has given a setting.
+    pub fn has(&self, key: &str) -> bool {
+        self.given
+            .iter()
+            .any(|(name, value)| name.eq_ignore_ascii_case(key) && !value.is_null())
+    }
+
     pub fn text(&self, key: &str) -> Result<Option<Arc<str>>, QueryError> {
         match self.value(key, Value::Null) {
             Value::Null => Ok(None),

@@ -138,6 +138,7 @@ fn betweenness(run: &mut Run<'_, '_>) -> Result<Outcome, QueryError> {
     let weight = run.weight()?;
     let options = betweenness::Options {
         samples: run.config.count("samplingSize", None, 1)?,
+        extrapolates: false,
         seed: run.config.seed("samplingSeed")?,
         is_undirected: run.selection.is_undirected(),
     };
@@ -152,8 +153,8 @@ fn betweenness(run: &mut Run<'_, '_>) -> Result<Outcome, QueryError> {
         ));
     }
     let scores = match weight {
-        Some(_) => betweenness::weighted(&graph.lightest(run.watcher)?, options, run.watcher)?,
-        None => betweenness::betweenness(&graph.simple(run.watcher)?, options, run.watcher)?,
+        Some(_) => betweenness::weighted(&graph, options, run.watcher)?,
+        None => betweenness::betweenness(&graph, options, run.watcher)?,
     };
     Ok(scored(scores, Vec::new()))
 }

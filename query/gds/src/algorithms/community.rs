@@ -202,6 +202,7 @@ fn weak(run: &mut Run<'_, '_>) -> Result<Outcome, QueryError> {
         seeds(run)?,
     );
     let threshold = run.config.number("threshold", 0.0, [0.0, f64::MAX])?;
+    let has_threshold = run.config.has("threshold");
     if threshold > 0.0 && weight.is_none() {
         return Err(run
             .config
@@ -211,7 +212,7 @@ fn weak(run: &mut Run<'_, '_>) -> Result<Outcome, QueryError> {
     let graph =
         run.selection
             .graph_of(weight.as_ref(), Orientation::Along, run.watcher, |edge| {
-                edge.weight > threshold
+                !has_threshold || edge.weight > threshold
             })?;
     let found = components::weak(&graph, run.watcher)?;
     // Components that share a seed are one.
@@ -253,19 +254,16 @@ fn louvain(run: &mut Run<'_, '_>) -> Result<Outcome, QueryError> {
         config.count_or("maxLevels", 10, 1)?,
         config.flag("includeIntermediateCommunities", false)?,
     );
-    // Each level runs until no node moves.
-    config.count_or("maxIterations", 10, 1)?;
-    config.number("tolerance", 1e-4, [0.0, f64::MAX])?;
+    let options = community::Options {
+        passes_max: config.count_or("maxIterations", 10, 1)?,
+        tolerance: config.number("tolerance", 1e-4, [0.0, f64::MAX])?,
+        ..community::Options::default()
+    };
     run.begin()?;
     let graph = run
         .selection
         .graph(weight.as_ref(), Orientation::Both, run.watcher)?;
-    let levels = community::levels(
-        &graph,
-        community::Options::default(),
-        levels_max,
-        run.watcher,
-    )?;
+    let levels = community::levels(&graph, options, levels_max, run.watcher)?;
     let modularities = Vec::from_iter(
         levels
             .iter()

@@ -98,6 +98,7 @@ pub(super) fn procedures() -> Vec<Procedure> {
                 let options = community::Options {
                     resolution: of.settings.number("resolution", 1.0, (0.0, f64::MAX))?,
                     seed: of.settings.seed()?,
+                    ..community::Options::default()
                 };
                 let (projection, mut guard) = of.project(Orientation::Both)?;
                 let found = louvain(&projection.graph, options, &mut guard)?;
@@ -308,6 +309,7 @@ fn betweennesses(context: &CallContext<'_>, arguments: &[Value]) -> Result<Rows,
     let orientation = of.direction()?;
     let options = betweenness::Options {
         samples,
+        extrapolates: true,
         seed: of.settings.seed()?,
         is_undirected: orientation == Orientation::Both,
     };
