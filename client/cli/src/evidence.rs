@@ -48,9 +48,13 @@ pub fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 
 /// A file of text as it was written, also after an editor has given it a byte order mark or other ends of lines.
 pub fn read_text(path: &Path) -> Result<String, Failure> {
-    let text = String::from_utf8(read(path)?);
-    let text = text.map_err(|_| Failure::new(format!("{} is no text in UTF-8", path.display())))?;
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+    let text = retrograph_textfile::read_to_string(path).map_err(|error| match error.kind() {
+        std::io::ErrorKind::InvalidData => {
+            Failure::new(format!("{} is no text in UTF-8", path.display()))
+        }
+        _ => Failure::new(format!("cannot read {}: {error}", path.display())),
+    })?;
+    Ok(text.replace("\r\n", "\n"))
 }
 
 /// Says why a file is of no use.

@@ -32,7 +32,8 @@ pub fn parse_pair(text: &str) -> Result<Pair, String> {
 /// Reads a file that holds a JSON object of parameters.
 pub fn read_file(path: &Path) -> Result<Parameters, Failure> {
     let wrong = |what: String| Failure::new(format!("{}: {what}", path.display()));
-    let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+    let text =
+        retrograph_textfile::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
     let json = json::parse(text.as_bytes()).map_err(|error| wrong(error.to_string()))?;
     let serde_json::Value::Object(members) = json else {
         return Err(wrong("holds no JSON object of parameters".to_owned()));

@@ -158,7 +158,7 @@ impl Loaded {
 pub fn load(sources: &Sources) -> Loaded {
     let mut problems = Vec::new();
     let text = sources.file.as_deref().and_then(|path| {
-        let read = std::fs::read_to_string(path);
+        let read = retrograph_textfile::read_to_string(path);
         read.map_err(|error| {
             let message = format!("cannot be read: {error}");
             problems.push(Problem::new(path.display().to_string(), message));

@@ -84,19 +84,19 @@ pub(crate) fn import_folder(path: &Path) -> Result<ImportFolder, DaemonError> {
     })
 }
 
-/// Reads the passphrase in the first line of a file, which an editor may have given a byte order mark.
+/// Reads the passphrase in the first line of a file.
 ///
 /// # Errors
 /// The file cannot be read, or its first line is empty.
 pub fn read_passphrase(path: &Path) -> Result<Passphrase, DaemonError> {
     let text = read_text(path)?;
-    let line = text.trim_start_matches('\u{feff}').lines().next();
+    let line = text.lines().next();
     line.and_then(|line| Passphrase::new(line.to_owned()))
         .ok_or_else(|| DaemonError::NoPassphrase(path.to_owned()))
 }
 
 pub(crate) fn read_text(path: &Path) -> Result<String, DaemonError> {
-    std::fs::read_to_string(path).map_err(|source| DaemonError::Unreadable {
+    retrograph_textfile::read_to_string(path).map_err(|source| DaemonError::Unreadable {
         path: path.to_owned(),
         source,
     })

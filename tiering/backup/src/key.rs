@@ -63,16 +63,15 @@ impl RepositoryKey {
     /// The file cannot be read, or holds no key.
     pub fn read(path: &Path) -> Result<Self> {
         let malformed = || BackupError::MalformedKey(path.to_owned());
-        let text = Zeroizing::new(fs::read_to_string(path).map_err(
-            |error| match error.kind() {
+        let text = Zeroizing::new(retrograph_textfile::read_to_string(path).map_err(|error| {
+            match error.kind() {
                 ErrorKind::NotFound => BackupError::NoKey(path.to_owned()),
                 ErrorKind::InvalidData => malformed(),
                 _ => BackupError::file("read", path)(error),
-            },
-        )?);
+            }
+        })?);
         let mut secret = Zeroizing::new([0; 32]);
-        hex::decode_to_slice(text.trim_start_matches('\u{feff}').trim(), &mut *secret)
-            .map_err(|_| malformed())?;
+        hex::decode_to_slice(text.trim(), &mut *secret).map_err(|_| malformed())?;
         Self::of(secret).ok_or_else(malformed)
     }
 

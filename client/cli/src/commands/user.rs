@@ -78,7 +78,7 @@ fn reset_in_cluster(
         )
     };
     let keys = Credentials::read(
-        &std::fs::read_to_string(&path).map_err(|error| unusable(chain(&error)))?,
+        &retrograph_textfile::read_to_string(&path).map_err(|error| unusable(chain(&error)))?,
     )
     .map_err(|error| unusable(chain(&error)))?;
     let is_made_up = given.is_none();
@@ -113,7 +113,7 @@ fn read(path: &Path) -> Result<Secret, Failure> {
             let mut text = String::new();
             std::io::stdin().read_to_string(&mut text).map(|_| text)
         }
-        _ => std::fs::read_to_string(path),
+        _ => retrograph_textfile::read_to_string(path),
     };
     let text = text.map_err(|error| {
         let message = format!("cannot read the password from {}: {error}", path.display());

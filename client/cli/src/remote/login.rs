@@ -188,8 +188,8 @@ pub fn credentials(
         secret: password.into(),
     };
     if let Some(path) = file {
-        let text = std::fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
-        let text = text.trim_start_matches('\u{feff}');
+        let text =
+            retrograph_textfile::read_to_string(path).map_err(|error| unreadable(path, &error))?;
         return match text.trim_end().split_once(':') {
             Some((user, password)) => Ok(Some(basic(user, password))),
             None if !text.trim().is_empty() => Ok(Some(Credentials::Bearer(text.trim().into()))),

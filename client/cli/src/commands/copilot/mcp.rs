@@ -83,10 +83,7 @@ fn token(path: &Path) -> Result<String, Failure> {
         file.and_then(|mut file| writeln!(file, "{}", hex::encode(rand::random::<[u8; 32]>())))
             .map_err(|error| Failure::new(format!("cannot write {}: {error}", path.display())))?;
     }
-    let token = read_text(path)?
-        .trim_start_matches('\u{feff}')
-        .trim()
-        .to_owned();
+    let token = read_text(path)?.trim().to_owned();
     match token.len() >= TOKEN_BYTES_MIN && token.bytes().all(|byte| byte.is_ascii_graphic()) {
         true => Ok(token),
         false => Err(Failure::new(format!(

@@ -63,7 +63,8 @@ fn login(file: Option<&Path>) -> Result<Option<(String, String)>, Failure> {
     if let Some(path) = file {
         let unusable =
             |reason: String| Failure::of(Kind::Usage, format!("{}: {reason}", path.display()));
-        let text = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
+        let text = retrograph_textfile::read_to_string(path)
+            .map_err(|error| unusable(error.to_string()))?;
         let (user, password) = text
             .trim_end_matches(['\r', '\n'])
             .split_once(':')
