@@ -43,8 +43,8 @@ pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 pub use import::{
-    CsvArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource, Neo4jArguments,
-    TableArguments, XlsxArguments,
+    CsvArguments, EncodingArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource,
+    JsonArguments, Neo4jArguments, TableArguments, XlsxArguments,
 };
 pub use job::JobAction;
 pub use key::{KeyAction, TrustedArguments};
@@ -569,6 +569,8 @@ pub struct QueryArguments {
     /// Read the statements from a file
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
+    #[command(flatten)]
+    pub script: EncodingArguments,
     /// A parameter: JSON where the value is JSON, else a string. Can be given many times
     #[arg(long = "param", value_name = "NAME=VALUE", value_parser = crate::parameters::parse_pair)]
     pub parameters: Vec<crate::parameters::Pair>,
@@ -596,7 +598,7 @@ pub struct QueryArguments {
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
-    /// Print CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
     #[arg(long)]
     pub spreadsheet: bool,
     /// Why the query is run, such as a case number; receipts record it, and policies can read it
@@ -715,7 +717,7 @@ pub struct ShellArguments {
     /// How results are printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
-    /// Print CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
     #[arg(long)]
     pub spreadsheet: bool,
     /// Who runs the queries, as recorded with commits [default: the user of the system; at a server, who

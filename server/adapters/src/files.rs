@@ -32,8 +32,8 @@ impl Records {
         {
             Some("csv" | "tsv") => Box::new(CsvTable::open(path, &CsvOptions::default())?),
             Some("parquet") => Box::new(ParquetTable::open(path)?),
-            Some("xlsx") => Box::new(XlsxTable::open(path, None, 0)?),
-            _ => return JsonRecords::open(path).map(Self::Json),
+            Some("xlsx") => Box::new(XlsxTable::open(path, None, &CsvOptions::default())?),
+            _ => return JsonRecords::open(path, None).map(Self::Json),
         };
         Ok(Self::Table {
             names: table

@@ -27,13 +27,27 @@ fn invalid(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
+/// Checks how far compressed data expands. The limit is the same for all formats.
+///
+/// # Errors
+/// It expands past the limit.
+pub fn check_expansion(packed_bytes: u64, bytes: u64) -> io::Result<()> {
+    let bytes_max = FREE_BYTES.max(packed_bytes.saturating_mul(RATIO_MAX));
+    match bytes > bytes_max {
+        true => Err(invalid(format!(
+            "it expands to more than {bytes_max} bytes, which is past the limit of {RATIO_MAX} times its size; if you trust it, unpack it first"
+        ))),
+        false => Ok(()),
+    }
+}
+
 /// The files of an archive.
 ///
 /// # Errors
 /// It is no archive, is encrypted, or expands past the limit.
 pub fn members(archive: &Path) -> io::Result<Vec<Member>> {
     let file = File::open(archive)?;
-    let bytes_max = FREE_BYTES.max(file.metadata()?.len().saturating_mul(RATIO_MAX));
+    let packed_bytes = file.metadata()?.len();
     let damaged = |error| invalid(format!("it is no whole ZIP archive: {error}"));
     let mut directory = ZipArchive::new(BufReader::new(file)).map_err(damaged)?;
     let (mut members, mut bytes) = (Vec::new(), 0_u64);
@@ -43,11 +57,7 @@ pub fn members(archive: &Path) -> io::Result<Vec<Member>> {
         if entry.encrypted() {
             return Err(invalid("it is encrypted; unpack it first".to_owned()));
         }
-        if bytes > bytes_max {
-            return Err(invalid(format!(
-                "it expands to more than {bytes_max} bytes, which is past the limit of {RATIO_MAX} times its size; if you trust it, unpack it first"
-            )));
-        }
+        check_expansion(packed_bytes, bytes)?;
         if let Some(start) = entry.data_start().filter(|_| entry.is_file()) {
             let name = String::from_utf8_lossy(entry.name_raw()).into_owned();
             members.push(Member {

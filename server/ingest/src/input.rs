@@ -1,9 +1,4 @@
-//! Files as people bring them, read as UTF-8: plain, in gzip or in ZIP, with a byte-order mark or without, in
-//! UTF-16 or in the code page of Western Windows.
-//!
-//! What a file says about itself (a mark, the first bytes) is followed. A code page says nothing of
-//! itself, so it has to be named. Bytes that are no text in the encoding of the file reach the reader as
-//! a byte that UTF-8 never has, so that it can name their place.
+//! Files as people bring them, read as text: plain, in gzip or in ZIP, and with or without a final Ctrl-Z.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, SeekFrom};
@@ -12,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use flate2::read::MultiGzDecoder;
+use retrograph_textfile::{Encoding, NAME_THE_ENCODING, decode};
 
 use crate::archive;
 
@@ -20,42 +16,8 @@ const READ_BUFFER_BYTES: usize = 1 << 18;
 /// How many bytes are looked at to tell what a file is.
 const HEAD_BYTES: usize = 512;
 
-/// A byte that no text in UTF-8 has.
-const NO_TEXT: u8 = 0xFF;
-
-/// How the text of a file is written down.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Encoding {
-    /// UTF-8.
-    Utf8,
-    /// UTF-16, the low byte first.
-    Utf16Le,
-    /// UTF-16, the high byte first.
-    Utf16Be,
-    /// The code page of Western Windows, of which ISO 8859-1 is the greater part.
-    Windows1252,
-}
-
-impl Encoding {
-    /// The encoding of a name.
-    ///
-    /// # Errors
-    /// If it is not known; the message lists those that are.
-    pub fn parse(name: &str) -> Result<Self, String> {
-        match name.to_ascii_lowercase().as_str() {
-            "utf-8" | "utf8" => Ok(Self::Utf8),
-            "utf-16" | "utf16" | "utf-16le" | "utf16le" => Ok(Self::Utf16Le),
-            "utf-16be" | "utf16be" => Ok(Self::Utf16Be),
-            "windows-1252" | "cp1252" | "iso-8859-1" | "latin1" | "latin-1" => {
-                Ok(Self::Windows1252)
-            }
-            _ => Err(format!(
-                "`{name}` is no encoding that is read; there are utf-8, utf-16, utf-16be and windows-1252 \
-                 (also called latin1)"
-            )),
-        }
-    }
-}
+/// Ctrl-Z, with which DOS and some mainframes end a file.
+const END_MARK: u8 = 0x1A;
 
 /// An open file, as text in UTF-8 without a byte-order mark.
 pub struct Input {
@@ -82,23 +44,29 @@ impl Input {
         if head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06") || member.is_some() {
             (head, rest) = look_ahead(archive::choose(&path, member.as_deref())?.open(open()?)?)?;
         }
-        let head = if head.starts_with(b"\x1F\x8B") {
-            let unpacked = MultiGzDecoder::new(BufReader::with_capacity(READ_BUFFER_BYTES, rest));
-            let (head, unpacked) = look_ahead(Box::new(unpacked))?;
-            rest = unpacked;
-            head
-        } else {
-            head
-        };
+        if head.starts_with(b"\x1F\x8B") {
+            (head, rest) = look_ahead(Box::new(Expanded {
+                unpacked: MultiGzDecoder::new(BufReader::with_capacity(READ_BUFFER_BYTES, rest)),
+                bytes: 0,
+                packed_bytes: Arc::clone(&position),
+            }))?;
+        }
         if let Some(what) = other_format(&head) {
             return Err(io::Error::new(io::ErrorKind::InvalidData, what));
         }
-        let (mark_bytes, encoding) = encoding_of(&head, encoding);
-        io::copy(&mut (&mut rest).take(mark_bytes), &mut io::sink())?;
-        let text: Box<dyn Read + Send> = match encoding {
-            Encoding::Utf8 => rest,
-            encoding => Box::new(Recoded::new(rest, encoding)),
-        };
+        let (head, text) = look_ahead(Box::new(decode(rest, encoding)))?;
+        // UTF-16 without a mark is often valid UTF-8, and would give names with zeros between their letters.
+        if head
+            .iter()
+            .take_while(|byte| !b"\r\n".contains(byte))
+            .any(|byte| *byte == 0)
+        {
+            let message = format!(
+                "its first line has a zero byte, so it is no text in UTF-8; {NAME_THE_ENCODING}"
+            );
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        let text = Box::new(WithoutEndMark(BufReader::new(text)));
         Ok(Self {
             text: BufReader::with_capacity(READ_BUFFER_BYTES, text),
             position,
@@ -149,6 +117,33 @@ impl Seek for Counted {
         self.file
             .seek(to)
             .inspect(|at| self.position.store(*at, Ordering::Relaxed))
+    }
+}
+
+/// The content of a gzip file, which is held to the limit of archives.
+struct Expanded<R> {
+    unpacked: R,
+    bytes: u64,
+    packed_bytes: Arc<AtomicU64>,
+}
+
+impl<R: Read> Read for Expanded<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.unpacked.read(buffer)?;
+        self.bytes += count as u64;
+        archive::check_expansion(self.packed_bytes.load(Ordering::Relaxed), self.bytes)?;
+        Ok(count)
+    }
+}
+
+/// Text without the [`END_MARK`] that may be its last byte.
+struct WithoutEndMark<R>(R);
+
+impl<R: BufRead> Read for WithoutEndMark<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        let is_marked = buffer[..count].ends_with(&[END_MARK]) && self.0.fill_buf()?.is_empty();
+        Ok(count - usize::from(is_marked))
     }
 }
 
@@ -204,118 +199,6 @@ fn other_format(head: &[u8]) -> Option<&'static str> {
     found.map(|(.., what)| *what)
 }
 
-/// The length of the byte-order mark, and the encoding of what follows. Letters of the Latin alphabet
-/// in UTF-16 have every other byte zero, which tells it without a mark.
-fn encoding_of(head: &[u8], named: Option<Encoding>) -> (u64, Encoding) {
-    match head {
-        [0xEF, 0xBB, 0xBF, ..] => (3, Encoding::Utf8),
-        [0xFF, 0xFE, ..] => (2, Encoding::Utf16Le),
-        [0xFE, 0xFF, ..] => (2, Encoding::Utf16Be),
-        _ if named.is_some() => (0, named.unwrap_or(Encoding::Utf8)),
-        [1..=255, 0, 1..=255, 0, ..] => (0, Encoding::Utf16Le),
-        [0, 1..=255, 0, 1..=255, ..] => (0, Encoding::Utf16Be),
-        _ => (0, Encoding::Utf8),
-    }
-}
-
-/// Text of another encoding, as UTF-8.
-struct Recoded<R> {
-    source: R,
-    encoding: Encoding,
-    /// Read, but not yet converted: part of a character.
-    pending: Vec<u8>,
-    text: Vec<u8>,
-    at: usize,
-}
-
-impl<R: Read> Recoded<R> {
-    fn new(source: R, encoding: Encoding) -> Self {
-        Self {
-            source,
-            encoding,
-            pending: Vec::new(),
-            text: Vec::new(),
-            at: 0,
-        }
-    }
-
-    /// Converts what is pending; at the end of the file half a character is no text.
-    fn convert(&mut self, is_end: bool) {
-        if self.encoding == Encoding::Windows1252 {
-            for byte in self.pending.drain(..) {
-                push(windows_1252(byte), &mut self.text);
-            }
-            return;
-        }
-        let unit = |pair: &[u8]| match self.encoding {
-            Encoding::Utf16Be => u16::from_be_bytes([pair[0], pair[1]]),
-            _ => u16::from_le_bytes([pair[0], pair[1]]),
-        };
-        let mut at = 0;
-        while let Some(pair) = self.pending.get(at..at + 2) {
-            let first = unit(pair);
-            let is_half = (0xD800..0xDC00).contains(&first);
-            let second = self.pending.get(at + 2..at + 4).map(unit);
-            if is_half && second.is_none() && !is_end {
-                break;
-            }
-            let units = [first, second.filter(|_| is_half).unwrap_or(0)];
-            match char::decode_utf16(units).next() {
-                Some(Ok(character)) => {
-                    push(character, &mut self.text);
-                    at += 2 * character.len_utf16();
-                }
-                _ => {
-                    self.text.push(NO_TEXT);
-                    at += 2;
-                }
-            }
-        }
-        self.pending.drain(..at);
-        if is_end && !self.pending.is_empty() {
-            self.pending.clear();
-            self.text.push(NO_TEXT);
-        }
-    }
-}
-
-impl<R: Read> Read for Recoded<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.at == self.text.len() {
-            let mut piece = [0; 8_192];
-            let count = self.source.read(&mut piece)?;
-            self.text.clear();
-            self.at = 0;
-            self.pending.extend_from_slice(&piece[..count]);
-            self.convert(count == 0);
-            if count == 0 && self.text.is_empty() {
-                return Ok(0);
-            }
-        }
-        let count = buffer.len().min(self.text.len() - self.at);
-        buffer[..count].copy_from_slice(&self.text[self.at..self.at + count]);
-        self.at += count;
-        Ok(count)
-    }
-}
-
-fn push(character: char, text: &mut Vec<u8>) {
-    text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
-}
-
-/// A character of the code page. Its five unused bytes are control characters, as browsers have it.
-fn windows_1252(byte: u8) -> char {
-    const FROM_80: [char; 32] = [
-        '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8D}', 'Ž',
-        '\u{8F}', '\u{90}', '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9D}',
-        'ž', 'Ÿ',
-    ];
-    match byte {
-        0x80..=0x9F => FROM_80[usize::from(byte - 0x80)],
-        _ => char::from(byte),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::io::Write;
@@ -328,7 +211,9 @@ mod tests {
         std::fs::write(&path, bytes).unwrap();
         let mut text = Vec::new();
         let mut input = Input::open(&path, encoding).map_err(|error| error.to_string())?;
-        input.read_to_end(&mut text).unwrap();
+        input
+            .read_to_end(&mut text)
+            .map_err(|error| error.to_string())?;
         assert_eq!(input.position(), bytes.len() as u64);
         Ok(text)
     }
@@ -347,18 +232,25 @@ mod tests {
             [b"\xEF\xBB\xBF", text.as_bytes()].concat(),
             [b"\xFF\xFE", &little[..]].concat(),
             [b"\xFE\xFF", &big[..]].concat(),
-            little.clone(),
-            big,
+            [text.as_bytes(), b"\x1A"].concat(),
             packed.finish().unwrap(),
         ] {
             let read = String::from_utf8(read(&bytes, None).unwrap()).unwrap();
             assert_eq!(read, text, "{bytes:?}");
         }
-        let page = read(b"\x80 \xE4\x96", Some(Encoding::Windows1252)).unwrap();
-        assert_eq!(String::from_utf8(page).unwrap(), "€ ä–");
-        // Half a character is not guessed at.
-        let cut = read(&[b"\xFF\xFE", &little[..little.len() - 1]].concat(), None).unwrap();
-        assert_eq!(cut.last(), Some(&NO_TEXT));
+        let page = read(b"\x80\x1A\xE4\x96", "windows-1252".parse().ok()).unwrap();
+        assert_eq!(String::from_utf8(page).unwrap(), "€\x1Aä–");
+        for unmarked in [little, big] {
+            assert!(read(&unmarked, None).unwrap_err().contains("--encoding"));
+        }
+    }
+
+    #[test]
+    fn gzip_expands_no_further_than_an_archive() {
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+        packed.write_all(&[b'\n'; 1 << 20]).unwrap();
+        let error = read(&packed.finish().unwrap().repeat(70), None).unwrap_err();
+        assert!(error.contains("200 times its size"), "{error}");
     }
 
     #[test]

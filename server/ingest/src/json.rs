@@ -23,6 +23,10 @@ use serde_json::{Map, Number, Value as Json, json};
 
 use crate::reading::time::{self, Custom};
 
+/// What is said of JSON that has bytes which are no UTF-8. Queries and taps have no option for the encoding.
+pub(crate) const NOT_UTF_8: &str =
+    "it is not UTF-8; convert it, or name the encoding of an imported file with --encoding";
+
 /// Why a text is not read as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -56,7 +60,8 @@ pub fn parse(text: &[u8]) -> Result<Json, ParseError> {
 /// The same into any type that takes all JSON.
 pub(crate) fn parse_as<'t, T: Deserialize<'t>>(text: &'t [u8]) -> Result<T, ParseError> {
     let json = serde_json::from_slice(text).map_err(|error| ParseError::NotJson {
-        message: error.to_string(),
+        message: std::str::from_utf8(text)
+            .map_or_else(|_| NOT_UTF_8.to_owned(), |_| error.to_string()),
         column: error.column(),
     })?;
     match oversized_integer(text) {

@@ -37,6 +37,8 @@ pub use existing::ExistingSpace;
 pub use files::expand as expand_files;
 pub use input::Input;
 pub use jobs::{Consumed, JobName, Loaded, checksum_of, origin_of, other_loads};
+pub use lines::RECORD_BYTES_MAX;
 pub use loader::{LoadError, LoadOptions, LoadReport, Observer, load};
 pub use queries::{Hosts, ImportFolder, QueryFiles, Web};
+pub use retrograph_textfile::Encoding;
 pub use source::{Event, Item, Place, Progress, Reject, Source, SourceError};

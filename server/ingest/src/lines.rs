@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::io::{self, BufRead, ErrorKind};
 
 /// The most bytes of one record or line: as many as one transaction can write.
-pub(crate) const RECORD_BYTES_MAX: usize = 64 << 20;
+pub const RECORD_BYTES_MAX: usize = 64 << 20;
 
 /// A line that was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +59,33 @@ pub(crate) fn read_line(
         }
         if end.is_some() || count == 0 {
             return Ok(line);
+        }
+    }
+}
+
+/// Passes over empty lines a buffer at a time, and returns their number.
+///
+/// # Errors
+/// The input cannot be read, or `is_over` says that nobody waits for it any more.
+pub(crate) fn skip_empty(input: &mut impl BufRead, is_over: &dyn Fn() -> bool) -> io::Result<u64> {
+    let (mut lines, mut previous) = (0, 0);
+    loop {
+        let available = input.fill_buf()?;
+        let count = available
+            .iter()
+            .take_while(|byte| matches!(byte, b'\n' | b'\r'))
+            .count();
+        for &byte in &available[..count] {
+            lines += u64::from((previous, byte) != (b'\r', b'\n'));
+            previous = byte;
+        }
+        let has_ended = count == 0 || count < available.len();
+        input.consume(count);
+        if has_ended {
+            return Ok(lines);
+        }
+        if is_over() {
+            return Err(io::Error::other("the query has ended"));
         }
     }
 }

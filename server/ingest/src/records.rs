@@ -10,9 +10,9 @@ use retrograph_graph::value::{Map, Value};
 use serde::Deserialize;
 use serde::de::{Deserializer, MapAccess, SeqAccess, Visitor};
 
-use crate::input::Input;
 use crate::jsonl::pieces::{Form, Pieces, form_of};
 use crate::lines::{self, RECORD_BYTES_MAX};
+use crate::{Encoding, Input};
 
 /// A float holds any decimal number of so many digits.
 const DIGITS_SAFE: usize = 15;
@@ -28,6 +28,7 @@ pub struct Record {
 /// The records of a file.
 pub struct JsonRecords {
     text: Text,
+    is_list: bool,
     buffer: Vec<u8>,
 }
 
@@ -41,17 +42,25 @@ impl JsonRecords {
     ///
     /// # Errors
     /// It cannot be read.
-    pub fn open(path: &Path) -> io::Result<Self> {
-        let mut input = Input::open(path, None)?;
-        let text = match form_of(input.fill_buf()?) {
+    pub fn open(path: &Path, encoding: Option<Encoding>) -> io::Result<Self> {
+        let mut input = Input::open(path, encoding)?;
+        let form = form_of(input.fill_buf()?);
+        let is_list = matches!(form, Some(Form::List));
+        let text = match form {
             None => Text::Lines(input, 0),
             Some(Form::List) => Text::Pieces(Pieces::new(input, Form::List)),
             Some(_) => Text::Pieces(Pieces::new(input, Form::Sequence)),
         };
         Ok(Self {
             text,
+            is_list,
             buffer: Vec::new(),
         })
+    }
+
+    /// Whether the records are the items of a list.
+    pub(crate) const fn is_list(&self) -> bool {
+        self.is_list
     }
 
     /// How many bytes of the file have been read.
@@ -108,6 +117,7 @@ pub fn read_line(
 ) -> io::Result<Option<Record>> {
     loop {
         buffer.clear();
+        *line += lines::skip_empty(input, &|| false)?;
         let read = lines::read_line(input, buffer, RECORD_BYTES_MAX)?;
         if read.count == 0 {
             return Ok(None);
@@ -133,6 +143,9 @@ pub fn read_line(
 pub fn parse(text: &[u8]) -> Result<Value, String> {
     let parsed = serde_json::from_slice(&with_inexact_quoted(text));
     parsed.map(|Exact(value)| value).map_err(|error| {
+        if std::str::from_utf8(text).is_err() {
+            return crate::json::NOT_UTF_8.to_owned();
+        }
         // The parser counts the lines of this text, which are not those of its file.
         let message = error.to_string();
         let reason = message

@@ -60,6 +60,14 @@ pub struct ImportArguments {
     pub server: ServerArguments,
 }
 
+/// How the bytes of files become text.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct EncodingArguments {
+    /// The encoding of files without a byte order mark, such as utf-16 or windows-1252 [default: utf-8]
+    #[arg(long, visible_alias = "input-encoding", value_name = "NAME")]
+    pub encoding: Option<retrograph_textfile::Encoding>,
+}
+
 /// `retrograph import …`
 #[derive(Debug, Subcommand)]
 pub enum ImportSource {
@@ -70,7 +78,7 @@ pub enum ImportSource {
         alias = "json",
         after_help = "FILE may be `-` for standard input.\n\nExample: retrograph import jsonl --graph shop export.jsonl"
     )]
-    Jsonl(TableArguments),
+    Jsonl(JsonArguments),
     /// Parquet files
     #[command(
         after_help = "Example: retrograph import parquet --graph shop people.parquet --label Person --id-column id"
@@ -94,7 +102,7 @@ impl ImportSource {
         match self {
             Self::Csv(CsvArguments { table, .. })
             | Self::Xlsx(XlsxArguments { table, .. })
-            | Self::Jsonl(table)
+            | Self::Jsonl(JsonArguments { table, .. })
             | Self::Parquet(table) => &table.import.server,
             Self::Graphml(arguments) => &arguments.import.server,
             Self::Singer(arguments) => &arguments.feed.server,
@@ -118,9 +126,8 @@ pub struct CsvArguments {
     /// Around fields that hold a delimiter; `none` if quotes are characters like others
     #[arg(long, value_name = "CHARACTER", default_value = "\"", value_parser = parse_quote)]
     pub quote: Quote,
-    /// The encoding of files that do not say it themselves: utf-8, utf-16, windows-1252 [default: utf-8]
-    #[arg(long, visible_alias = "input-encoding", value_name = "NAME", value_parser = retrograph_ingest::csv::Encoding::parse)]
-    pub encoding: Option<retrograph_ingest::csv::Encoding>,
+    #[command(flatten)]
+    pub text: EncodingArguments,
     /// Skip the first line of each file after the first of a group, and lines that repeat the header
     #[arg(long)]
     pub ignore_data_headers: bool,
@@ -210,7 +217,7 @@ pub struct TableArguments {
     #[arg(long, value_name = "MEANING", value_parser = retrograph_ingest::csv::Brackets::parse)]
     pub brackets: Option<retrograph_ingest::csv::Brackets>,
     /// A text that stands for no value, such as NULL or NA. Can be given many times
-    #[arg(long, value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
     pub null: Vec<String>,
     /// What stands before decimals: `.` or `,`; the other may then stand between thousands
     #[arg(long, value_name = "CHARACTER", value_parser = retrograph_ingest::csv::DecimalMark::parse)]
@@ -237,6 +244,18 @@ impl TableArguments {
             || self.type_name.is_some()
             || self.nodes.len() + self.relationships.len() > 0
     }
+}
+
+/// `retrograph import jsonl`
+#[derive(Debug, Args)]
+pub struct JsonArguments {
+    /// Where an object has its records: a list such as data.results, `*` for its values, or `.` for the object itself
+    #[arg(long, value_name = "PATH")]
+    pub records: Option<String>,
+    #[command(flatten)]
+    pub text: EncodingArguments,
+    #[command(flatten)]
+    pub table: TableArguments,
 }
 
 /// `retrograph import xlsx`
@@ -266,6 +285,8 @@ pub struct GraphmlArguments {
     /// The type of the edges that name none
     #[arg(long = "type", value_name = "TYPE", default_value = "RELATED")]
     pub type_name: String,
+    #[command(flatten)]
+    pub text: EncodingArguments,
     #[command(flatten)]
     pub import: ImportArguments,
 }
@@ -321,8 +342,8 @@ pub struct ExportArguments {
     /// JSON Lines, two CSV files with typed headers, or Parquet files
     #[arg(long, value_enum, default_value_t = ExportFormat::Jsonl)]
     pub format: ExportFormat,
-    /// With --format csv: put an apostrophe before texts that a spreadsheet would take for formulas, such as
-    /// =1+1; `import csv` takes it off again
+    /// With --format csv: put an apostrophe before texts that a spreadsheet would change, such as
+    /// =1+1 or 007; `import csv` takes it off again
     #[arg(long)]
     pub spreadsheet: bool,
     /// Write every version with its time, and with the periods that it states

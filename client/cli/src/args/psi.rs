@@ -84,6 +84,8 @@ pub struct PsiRunArguments {
     /// A file with one element of your set on each line
     #[arg(long, value_name = "FILE", conflicts_with_all = ["as_of", "as_of_version", "server"])]
     pub file: Option<PathBuf>,
+    #[command(flatten)]
+    pub text: super::EncodingArguments,
     /// Read the file as CSV with a header, and take this column
     #[arg(long, value_name = "NAME", requires = "file", conflicts_with = "set")]
     pub column: Option<String>,

@@ -59,6 +59,7 @@ pub fn run(place: &Place, source: ImportSource) -> Result<(), Failure> {
             let open = || {
                 GraphmlSource::open(
                     &arguments.file,
+                    arguments.text.encoding,
                     labels(),
                     arguments.type_name.as_str().into(),
                 )

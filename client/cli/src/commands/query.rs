@@ -9,6 +9,8 @@ use retrograph_daemon::{actor, read_csv_from};
 use retrograph_server::Wanted;
 
 use super::query_job;
+use retrograph_textfile::{Encoding, NAME_THE_ENCODING, decode};
+
 use crate::args::QueryArguments;
 use crate::conversation::{Conversation, Origin, Ran, choose};
 use crate::failure::{Failure, Kind};
@@ -175,27 +177,31 @@ fn without_graph(mut arguments: QueryArguments) -> Result<QueryArguments, Failur
     Ok(arguments)
 }
 
-/// The text of a file of statements, which may be in UTF-16 or compressed.
-pub fn read_script(path: &Path) -> Result<String, Failure> {
-    let mut script = String::new();
-    let read = retrograph_ingest::Input::open(path, None)
-        .and_then(|mut input| input.read_to_string(&mut script));
-    read.map(|_| script)
-        .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))
+/// The text of a file of statements, which may be compressed.
+pub fn read_script(path: &Path, encoding: Option<Encoding>) -> Result<String, Failure> {
+    let name = path.display().to_string();
+    script_text(&name, retrograph_ingest::Input::open(path, encoding))
+}
+
+fn script_text(name: &str, input: std::io::Result<impl Read>) -> Result<String, Failure> {
+    let mut bytes = Vec::new();
+    let read = input.and_then(|mut input| input.read_to_end(&mut bytes));
+    read.map_err(|error| Failure::new(format!("cannot read {name}: {error}")))?;
+    String::from_utf8(bytes).map_err(|_| {
+        Failure::new(format!(
+            "cannot read {name}: it is not UTF-8; {NAME_THE_ENCODING}"
+        ))
+    })
 }
 
 fn script(arguments: &QueryArguments) -> Result<(String, String), Failure> {
-    let unreadable =
-        |name: &str, error: std::io::Error| Failure::new(format!("cannot read {name}: {error}"));
+    let encoding = arguments.script.encoding;
     match (&arguments.file, arguments.text.as_deref()) {
-        (Some(path), _) => Ok((read_script(path)?, path.display().to_string())),
-        (None, Some("-")) => {
-            let mut script = String::new();
-            std::io::stdin()
-                .read_to_string(&mut script)
-                .map_err(|error| unreadable("standard input", error))?;
-            Ok((script, "input".to_owned()))
-        }
+        (Some(path), _) => Ok((read_script(path, encoding)?, path.display().to_string())),
+        (None, Some("-")) => Ok((
+            script_text("standard input", Ok(decode(std::io::stdin(), encoding)))?,
+            "input".to_owned(),
+        )),
         (None, text) => Ok((text.unwrap_or_default().to_owned(), "query".to_owned())),
     }
 }

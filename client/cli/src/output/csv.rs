@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use retrograph_engine::output::Output;
 use retrograph_graph::value::Value;
-use retrograph_ingest::export::{Formulas, is_formula};
+use retrograph_ingest::export::{Formulas, is_formula, needs_apostrophe};
 
 use crate::json::Json;
 use crate::terminal;
@@ -29,6 +29,10 @@ impl<'w> Csv<'w> {
     }
 
     pub fn head(&mut self, columns: &[Arc<str>]) -> io::Result<()> {
+        // Without a byte order mark, Excel reads a file in the code page of the system.
+        if self.formulas == Formulas::Marked {
+            self.line.extend("\u{FEFF}".bytes());
+        }
         for column in columns {
             self.push_text(column);
         }
@@ -56,10 +60,12 @@ impl<'w> Csv<'w> {
     }
 
     fn push_text(&mut self, text: &str) {
-        match (is_formula(text), self.formulas) {
-            (true, Formulas::Marked) => return self.push(&format!("'{text}"), false),
-            (true, Formulas::Counted) => self.formula_count += 1,
-            (false, _) => {}
+        match self.formulas {
+            Formulas::Marked if needs_apostrophe(text) => {
+                return self.push(&format!("'{text}"), false);
+            }
+            Formulas::Marked => {}
+            Formulas::Counted => self.formula_count += u64::from(is_formula(text)),
         }
         // Without quotes, these two stand for null.
         self.push(text, text.is_empty() || text == "\\N");

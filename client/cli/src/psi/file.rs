@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use retrograph_textfile::{Encoding, NAME_THE_ENCODING, decode};
+
 use super::elements::Elements;
 use crate::failure::Failure;
 
@@ -13,14 +15,19 @@ const FILE_BYTES_MAX: u64 = 1 << 30;
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// Adds the elements of a file.
-pub fn read(path: &Path, column: Option<&str>, elements: &mut Elements) -> Result<(), Failure> {
+pub fn read(
+    path: &Path,
+    encoding: Option<Encoding>,
+    column: Option<&str>,
+    elements: &mut Elements,
+) -> Result<(), Failure> {
     let is_table = path.extension().is_some_and(|extension| {
         ["csv", "tsv"]
             .iter()
             .any(|table| extension.eq_ignore_ascii_case(table))
     });
-    let added = bytes_of(path)
-        .and_then(decode)
+    let added = bytes_of(path, encoding)
+        .and_then(text_of)
         .and_then(|text| match column {
             Some(column) => add_column(&text, column, elements),
             None if is_table => {
@@ -31,7 +38,7 @@ pub fn read(path: &Path, column: Option<&str>, elements: &mut Elements) -> Resul
     added.map_err(|reason| Failure::new(format!("{}: {reason}", path.display())))
 }
 
-fn bytes_of(path: &Path) -> Result<Vec<u8>, String> {
+fn bytes_of(path: &Path, encoding: Option<Encoding>) -> Result<Vec<u8>, String> {
     let (file, mut bytes) = (
         File::open(path).map_err(|error| error.to_string())?,
         Vec::new(),
@@ -41,7 +48,7 @@ fn bytes_of(path: &Path) -> Result<Vec<u8>, String> {
         .is_ok_and(|metadata| metadata.len() <= FILE_BYTES_MAX);
     // A pipe has no length beforehand.
     match is_small
-        && file
+        && decode(file, encoding)
             .take(FILE_BYTES_MAX + 1)
             .read_to_end(&mut bytes)
             .map_err(|error| error.to_string())? as u64
@@ -52,30 +59,20 @@ fn bytes_of(path: &Path) -> Result<Vec<u8>, String> {
     }
 }
 
-/// The text without a byte order mark, and with line feeds between its lines.
-fn decode(bytes: Vec<u8>) -> Result<String, String> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| match bytes.as_chunks() {
-        (units, []) => String::from_utf16(&Vec::from_iter(units.iter().copied().map(unit))).ok(),
-        _ => None,
-    };
-    let damaged = || "the file begins as UTF-16, but is not valid".to_owned();
-    let text = match &bytes[..] {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes).ok_or_else(damaged)?,
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes).ok_or_else(damaged)?,
-        _ if bytes.contains(&0) => {
-            return Err("this is not a text file; save it as text or CSV in UTF-8".to_owned());
-        }
-        _ => String::from_utf8(bytes).map_err(|error| {
-            let line = error.as_bytes()[..error.utf8_error().valid_up_to()]
-                .split(|byte| *byte == b'\n')
-                .count();
-            format!("line {line} is not UTF-8; save the file as UTF-8")
-        })?,
-    };
-    Ok(text
-        .trim_start_matches('\u{feff}')
-        .replace("\r\n", "\n")
-        .replace('\r', "\n"))
+/// The text, with line feeds between its lines.
+fn text_of(bytes: Vec<u8>) -> Result<String, String> {
+    if bytes.contains(&0) {
+        return Err(format!(
+            "this is not a text file in UTF-8; save it as text or CSV, or {NAME_THE_ENCODING}"
+        ));
+    }
+    let text = String::from_utf8(bytes).map_err(|error| {
+        let line = error.as_bytes()[..error.utf8_error().valid_up_to()]
+            .split(|byte| *byte == b'\n')
+            .count();
+        format!("line {line} is not UTF-8; {NAME_THE_ENCODING}")
+    })?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 fn add_lines(text: &str, elements: &mut Elements) -> Result<(), String> {
@@ -143,7 +140,7 @@ mod tests {
             Elements::new(Rule::Exact),
         );
         std::fs::write(folder.path().join(name), bytes).expect("written");
-        read(&folder.path().join(name), column, &mut elements)
+        read(&folder.path().join(name), None, column, &mut elements)
             .map_err(|failure| failure.to_string())?;
         Ok(elements.finish().expect("not empty").1.concat().join("/"))
     }

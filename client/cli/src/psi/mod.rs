@@ -64,9 +64,13 @@ pub fn run(
             earlier.as_ref().and_then(|begun| begun.version),
             &mut elements,
         )?,
-        (_, _, Some(path)) => {
-            file::read(path, arguments.column.as_deref(), &mut elements).map(|()| None)?
-        }
+        (_, _, Some(path)) => file::read(
+            path,
+            arguments.text.encoding,
+            arguments.column.as_deref(),
+            &mut elements,
+        )
+        .map(|()| None)?,
         _ => None,
     };
     let (selectors, spellings, skipped) = elements.finish()?;

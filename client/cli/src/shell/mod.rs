@@ -341,7 +341,7 @@ impl Shell {
                 "files of `:source` are nested more than {DEPTH_MAX} deep"
             )));
         }
-        let script = read_script(path)?;
+        let script = read_script(path, None)?;
         self.depth += 1;
         let played = self.play(script.as_bytes());
         self.depth -= 1;

@@ -35,10 +35,15 @@ pub type JsonFile = Box<dyn Iterator<Item = Result<Value, String>>>;
 pub trait CsvFile {
     /// Reads the next record into `fields`, in place of what they hold: none for a field without
     /// anything in it, which `""` is not. Gives the line on which the record begins, none at the end.
+    /// `is_over` tells whether the query has ended while empty lines are passed over.
     ///
     /// # Errors
     /// A message for the user with file, line and column.
-    fn read(&mut self, fields: &mut Vec<Option<Arc<str>>>) -> Result<Option<u64>, String>;
+    fn read(
+        &mut self,
+        fields: &mut Vec<Option<Arc<str>>>,
+        is_over: &dyn Fn() -> bool,
+    ) -> Result<Option<u64>, String>;
 
     /// Whether the error that was last returned is about one record, behind which reading can go on.
     fn can_go_on(&self) -> bool {

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use retrograph_graph::value::Value;
 use retrograph_ingest::change::Properties;
 use retrograph_ingest::{
-    Change, Event, ExternalId, Item, Place, Progress, Reject, Source, SourceError, parse_text,
-    records,
+    Change, Encoding, Event, ExternalId, Item, Place, Progress, Reject, Source, SourceError,
+    parse_text, records,
 };
 
-use self::xml::{Piece, Tag, Xml};
+use self::xml::{Content, Piece, Tag, Xml};
 use crate::invalid;
 
 /// A `<key>`, which declares a property.
@@ -34,11 +34,13 @@ struct Element {
     line: u64,
     /// The text for each key.
     data: BTreeMap<String, String>,
+    caption: Option<String>,
 }
 
 /// A GraphML file as a source.
 pub struct GraphmlSource {
     path: PathBuf,
+    encoding: Option<Encoding>,
     name: Arc<str>,
     bytes: u64,
     labels: Vec<Arc<str>>,
@@ -57,8 +59,8 @@ fn unread(path: &Path) -> impl Fn(io::Error) -> SourceError {
 }
 
 /// Opens a file, and reads up to its root.
-fn begin(path: &Path) -> io::Result<Xml> {
-    let mut xml = Xml::open(path)?;
+fn begin(path: &Path, encoding: Option<Encoding>) -> io::Result<Xml> {
+    let mut xml = Xml::open(path, encoding)?;
     loop {
         match xml.next()? {
             Some(Piece::Open(root)) if root.name == "graphml" => return Ok(xml),
@@ -75,13 +77,15 @@ impl GraphmlSource {
     /// It cannot be read, or is no GraphML.
     pub fn open(
         path: &Path,
+        encoding: Option<Encoding>,
         labels: Vec<Arc<str>>,
         type_name: Arc<str>,
     ) -> Result<Self, SourceError> {
-        let xml = begin(path).map_err(unread(path))?;
+        let xml = begin(path, encoding).map_err(unread(path))?;
         let bytes = std::fs::metadata(path).map_or(0, |data| data.len());
         Ok(Self {
             path: path.to_owned(),
+            encoding,
             name: path.display().to_string().into(),
             bytes,
             labels,
@@ -98,17 +102,26 @@ impl GraphmlSource {
         while let Some(piece) = self.xml.next()? {
             match piece {
                 Piece::Open(mut tag) => match &*tag.name {
-                    "data" => {
-                        if let (Some(text), Some(key), Some(Some(element))) = (
-                            self.xml.text()?,
-                            tag.attributes.remove("key"),
-                            self.open.last_mut(),
-                        ) {
-                            element.data.insert(key, text);
+                    "data" => match (
+                        self.xml.content()?,
+                        tag.attributes.remove("key"),
+                        self.open.last_mut(),
+                    ) {
+                        (Content::Text(text), Some(key), Some(Some(element))) => {
+                            _ = element.data.insert(key, text)
                         }
-                    }
+                        (Content::Drawing(caption), _, Some(Some(element)))
+                            if !caption.is_empty() =>
+                        {
+                            element.caption = Some(caption)
+                        }
+                        _ => {}
+                    },
                     "default" => {
-                        let text = self.xml.text()?;
+                        let text = match self.xml.content()? {
+                            Content::Text(text) => Some(text),
+                            Content::Drawing(_) => None,
+                        };
                         last_key.iter().for_each(|id| {
                             drop(
                                 self.keys
@@ -121,6 +134,7 @@ impl GraphmlSource {
                         tag,
                         line: self.xml.line,
                         data: BTreeMap::new(),
+                        caption: None,
                     })),
                     name => {
                         if name == "key" {
@@ -183,6 +197,14 @@ impl GraphmlSource {
             };
         }
         properties.retain(|_, value| !value.is_null());
+        if let Some(caption) = &element.caption {
+            let name = if properties.contains_key("caption") {
+                "yed_caption"
+            } else {
+                "caption"
+            };
+            properties.insert(name.into(), caption.as_str().into());
+        }
         Ok(properties)
     }
 
@@ -322,7 +344,7 @@ impl Source for GraphmlSource {
     }
 
     fn restart(&mut self) -> Result<(), SourceError> {
-        self.xml = begin(&self.path).map_err(unread(&self.path))?;
+        self.xml = begin(&self.path, self.encoding).map_err(unread(&self.path))?;
         self.open.clear();
         Ok(())
     }

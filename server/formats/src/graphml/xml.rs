@@ -7,7 +7,8 @@ use std::path::Path;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::{Reader, XmlVersion};
 use retrograph_errors::chain;
-use retrograph_ingest::Input;
+use retrograph_ingest::{Encoding, Input};
+use retrograph_textfile::NAME_THE_ENCODING;
 
 use crate::invalid;
 
@@ -24,6 +25,13 @@ pub(super) enum Piece {
     Open(Tag),
     Text(String),
     Close,
+}
+
+/// What a `<data>` tag contains.
+pub(super) enum Content {
+    Text(String),
+    /// Further tags, as yEd writes them, with the captions that the drawing shows, one on each line.
+    Drawing(String),
 }
 
 pub(super) struct Xml {
@@ -52,8 +60,8 @@ fn tag(start: &BytesStart<'_>) -> Result<Tag, quick_xml::Error> {
 }
 
 impl Xml {
-    pub fn open(path: &Path) -> io::Result<Self> {
-        let mut reader = Reader::from_reader(Input::open(path, None)?.take(0));
+    pub fn open(path: &Path, encoding: Option<Encoding>) -> io::Result<Self> {
+        let mut reader = Reader::from_reader(Input::open(path, encoding)?.take(0));
         reader.config_mut().expand_empty_elements = true;
         Ok(Self {
             reader,
@@ -80,7 +88,12 @@ impl Xml {
                     "a tag or a text is longer than the limit of {PIECE_BYTES_MAX} bytes"
                 )));
             }
-            let event = event.map_err(|error| wrong(&chain(&error)))?;
+            let event = event.map_err(|error| match error {
+                quick_xml::Error::Encoding(_) => {
+                    wrong(&format!("it is not UTF-8; {NAME_THE_ENCODING}"))
+                }
+                other => wrong(&chain(&other)),
+            })?;
             if !matches!(event, Event::End(_)) {
                 self.line += event.matches('\n').count() as u64;
             }
@@ -115,27 +128,48 @@ impl Xml {
         }
     }
 
-    /// The text up to the end of the tag that was opened last; none if it has tags within, as the drawings of yEd do.
-    pub fn text(&mut self) -> io::Result<Option<String>> {
-        let (depth, mut text) = (self.depth, Some(String::new()));
+    /// Reads up to the end of the tag that was opened last.
+    pub fn content(&mut self) -> io::Result<Content> {
+        let (depth, mut text, mut is_drawing) = (self.depth, String::new(), false);
+        // The captions so far, and the depth of the last one's tag while that is open.
+        let (mut captions, mut caption_depth, mut bytes) = (Vec::new(), None, 0);
         while self.depth >= depth {
-            match (self.next()?, &mut text) {
-                (Some(Piece::Text(more)), Some(text))
-                    if text.len() + more.len() <= PIECE_BYTES_MAX =>
-                {
-                    text.push_str(&more)
+            match self.next()? {
+                Some(Piece::Text(more)) if !is_drawing || caption_depth == Some(self.depth) => {
+                    bytes += more.len();
+                    if bytes > PIECE_BYTES_MAX {
+                        return Err(invalid(format!(
+                            "line {}: a text is longer than the limit of {PIECE_BYTES_MAX} bytes",
+                            self.line
+                        )));
+                    }
+                    captions.last_mut().unwrap_or(&mut text).push_str(&more);
                 }
-                (Some(Piece::Text(_)), Some(_)) => {
-                    return Err(invalid(format!(
-                        "line {}: a text is longer than the limit of {PIECE_BYTES_MAX} bytes",
-                        self.line
-                    )));
+                Some(Piece::Open(tag)) => {
+                    is_drawing = true;
+                    if matches!(&*tag.name, "NodeLabel" | "EdgeLabel") {
+                        captions.push(String::new());
+                        (caption_depth, bytes) = (Some(self.depth), bytes + size_of::<String>());
+                    }
                 }
-                (Some(Piece::Open(_)), _) => text = None,
-                (None, _) => break,
-                _ => {}
+                Some(Piece::Close) => {
+                    caption_depth = caption_depth.filter(|open| *open <= self.depth)
+                }
+                Some(Piece::Text(_)) => {}
+                None => break,
             }
         }
-        Ok(text)
+        let mut captions = Vec::from_iter(
+            captions
+                .iter()
+                .map(|it| it.trim())
+                .filter(|it| !it.is_empty()),
+        );
+        // A group has the same caption for its open and its closed form.
+        captions.dedup();
+        Ok(match is_drawing {
+            true => Content::Drawing(captions.join("\n")),
+            false => Content::Text(text),
+        })
     }
 }

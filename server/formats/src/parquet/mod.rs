@@ -1,43 +1,45 @@
 //! A Parquet file as a table. The field `b` of a struct `a` is the column `a_b`, and a list of structs gives a list for each field.
 
+mod column;
+mod names;
 mod values;
 
 use std::fs::File;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use parquet::column::reader::{ColumnReader, ColumnReaderImpl};
-use parquet::data_type::DataType;
+use parquet::basic::Encoding;
+use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::reader::{FileReader, SerializedFileReader};
-use parquet::schema::types::{ColumnDescPtr, ColumnDescriptor};
 use retrograph_graph::value::Value;
-use retrograph_ingest::Progress;
 use retrograph_ingest::table::{Next, Table};
+use retrograph_ingest::{Progress, RECORD_BYTES_MAX, archive};
 
+use self::column::{Column, ITEMS_MAX};
 use self::values::Meaning;
 use crate::invalid;
 
-/// So many rows are decoded at once.
-const BATCH_ROWS: usize = 1_024;
+/// The most rows that are decoded at once, and about the most bytes of one column.
+const BATCH_ROWS_MAX: usize = 1_024;
+const BATCH_BYTES_MAX: usize = 16 << 20;
 
-/// See the module.
+/// An open Parquet file.
 pub struct ParquetTable {
+    path: PathBuf,
     file: SerializedFileReader<File>,
+    /// The names of the file's columns, and then those of its partition.
     names: Vec<String>,
     columns: Vec<Column>,
+    partition: Vec<Value>,
+    /// Whether a decimal column that floats cannot hold exactly becomes text.
+    is_exact: bool,
     /// The next row group, and how many rows are left of the current one and of its decoded batch.
     group: usize,
     left_in_group: usize,
     left_in_batch: usize,
+    batch_rows: usize,
     row: u64,
-}
-
-struct Column {
-    descriptor: ColumnDescPtr,
-    is_ignored: bool,
-    reader: Option<ColumnReader>,
-    cells: std::vec::IntoIter<Value>,
 }
 
 /// The library panics on some damaged files.
@@ -46,19 +48,17 @@ fn guarded<T>(read: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
         .unwrap_or_else(|_| Err(invalid("the Parquet file is damaged")))
 }
 
-fn name_of(column: &ColumnDescriptor) -> String {
-    let is_plumbing = |part: &&str| {
-        column.max_rep_level() > 0
-            && ["list", "element", "item", "bag", "array", "key_value"].contains(part)
-    };
-    let mut parts = column.path().parts().iter().map(String::as_str);
-    Vec::from_iter(
-        parts
-            .next()
-            .into_iter()
-            .chain(parts.filter(|part| !is_plumbing(part))),
-    )
-    .join("_")
+/// How many rows of a column chunk are decoded at once.
+fn batch_rows(chunk: &ColumnChunkMetaData, rows: usize) -> usize {
+    let mut bytes = chunk.uncompressed_size().unsigned_abs() as usize;
+    // Each value may repeat the one before it, and is then a copy.
+    if chunk.encodings().any(|it| it == Encoding::DELTA_BYTE_ARRAY) {
+        bytes = bytes.saturating_mul(64);
+    }
+    let bytes = bytes.saturating_add(
+        (chunk.num_values().unsigned_abs() as usize).saturating_mul(size_of::<Value>()),
+    );
+    (BATCH_BYTES_MAX / (bytes / rows.max(1)).max(1)).clamp(1, BATCH_ROWS_MAX)
 }
 
 impl ParquetTable {
@@ -72,153 +72,159 @@ impl ParquetTable {
             SerializedFileReader::new(file)
                 .map_err(|error| invalid(format!("it is no whole Parquet file: {error}")))
         })?;
-        let descriptors = file
-            .metadata()
-            .file_metadata()
-            .schema_descr()
-            .columns()
-            .to_vec();
-        let names = Vec::from_iter(descriptors.iter().map(|it| name_of(it)));
+        let schema = file.metadata().file_metadata().schema_descr();
+        let mut names = guarded(|| Ok(names::of_columns(schema)))?;
+        let mut columns = Vec::from_iter(schema.columns().iter().cloned().map(Column::new));
         // pandas stores the numbers of its rows under this name.
-        let column = |(descriptor, name): (_, &String)| Column {
-            descriptor,
-            is_ignored: name == "__index_level_0__",
-            reader: None,
-            cells: Vec::new().into_iter(),
-        };
-        let columns = descriptors.into_iter().zip(&names).map(column).collect();
+        for (column, name) in columns.iter_mut().zip(&names) {
+            column.is_ignored = name == "__index_level_0__";
+        }
+        let mut partition = Vec::new();
+        for (name, value) in names::of_partitions(path) {
+            if !names.contains(&name) {
+                names.push(name);
+                partition.push(value);
+            }
+        }
         Ok(Self {
+            path: path.to_owned(),
             file,
             names,
             columns,
+            partition,
+            is_exact: false,
             group: 0,
             left_in_group: 0,
             left_in_batch: 0,
+            batch_rows: BATCH_ROWS_MAX,
             row: 0,
         })
     }
 
-    /// Decodes the next rows; none at the end.
-    fn decode_batch(&mut self) -> io::Result<()> {
+    /// Has a column of decimals read as text if a float would lose a digit of one of them.
+    #[must_use]
+    pub fn without_rounding(self) -> Self {
+        Self {
+            is_exact: true,
+            ..self
+        }
+    }
+
+    /// Gives each column of wide numbers one type. If a value fits no number, the column is text or, for fractions, rounded.
+    fn choose_types(&mut self) -> io::Result<()> {
+        let wide = Vec::from_iter((0..self.columns.len()).filter(|at| {
+            let column = &self.columns[*at];
+            !column.is_ignored && column.meaning.may_overflow(&column.descriptor)
+        }));
+        if wide.is_empty() {
+            return Ok(());
+        }
+        let (mut scan, mut row) = (Self::open(&self.path)?, Vec::new());
+        for (at, column) in scan.columns.iter_mut().enumerate() {
+            column.is_ignored = !wide.contains(&at);
+        }
+        while !matches!(scan.next_row(&mut row)?, Next::End) {
+            for (column, cell) in self.columns.iter_mut().zip(&row) {
+                let is_text = |value: &Value| matches!(value, Value::String(_));
+                if is_text(cell) || matches!(cell, Value::List(items) if items.iter().any(is_text))
+                {
+                    column.meaning = match column.meaning {
+                        Meaning::Decimal(scale @ 1..) | Meaning::Rounded(scale)
+                            if !self.is_exact =>
+                        {
+                            Meaning::Rounded(scale)
+                        }
+                        other => other.as_text(),
+                    };
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Decodes the next rows; none at the end. Returns why the rest of the row group cannot be decoded, if it is too large.
+    fn decode_batch(&mut self) -> io::Result<Option<String>> {
+        let of_column = |name: &str, error: io::Error| format!("column `{name}`: {error}");
         while self.left_in_group == 0 && self.group < self.file.num_row_groups() {
             let group = self.file.get_row_group(self.group).map_err(invalid)?;
             self.left_in_group = usize::try_from(group.metadata().num_rows()).map_err(invalid)?;
+            (self.group, self.batch_rows) = (self.group + 1, BATCH_ROWS_MAX);
             for (at, column) in self
                 .columns
                 .iter_mut()
                 .enumerate()
                 .filter(|(_, it)| !it.is_ignored)
             {
-                column.reader = Some(group.get_column_reader(at).map_err(invalid)?);
+                let (chunk, name) = (group.metadata().column(at), &self.names[at]);
+                let [packed, unpacked] =
+                    [chunk.compressed_size(), chunk.uncompressed_size()].map(i64::unsigned_abs);
+                if let Err(error) = archive::check_expansion(packed, unpacked) {
+                    return Ok(Some(of_column(name, error)));
+                }
+                self.batch_rows = self.batch_rows.min(batch_rows(chunk, self.left_in_group));
+                let pages = group.get_column_page_reader(at).map_err(invalid)?;
+                column
+                    .begin(pages)
+                    .map_err(|error| invalid(of_column(name, error)))?;
             }
-            self.group += 1;
         }
-        let rows = self.left_in_group.min(BATCH_ROWS);
+        let rows = self.left_in_group.min(self.batch_rows);
         for (column, name) in self
             .columns
             .iter_mut()
             .zip(&self.names)
             .filter(|_| rows > 0)
         {
-            let cells = column
-                .decode(rows)
-                .map_err(|error| invalid(format!("column `{name}`: {error}")))?;
-            column.cells = cells.into_iter();
+            match column.decode(rows) {
+                Err(_) if column.has_overflowed() => {
+                    return Ok(Some(format!(
+                        "column `{name}`: a list has more than {ITEMS_MAX} items"
+                    )));
+                }
+                decoded => decoded.map_err(|error| invalid(of_column(name, error)))?,
+            }
         }
         (self.left_in_group, self.left_in_batch) = (self.left_in_group - rows, rows);
-        Ok(())
+        Ok(None)
     }
-}
 
-impl Column {
-    fn decode(&mut self, rows: usize) -> io::Result<Vec<Value>> {
-        let Some(reader) = &mut self.reader else {
-            return Ok(Vec::new());
+    fn next_row(&mut self, row: &mut Vec<Value>) -> io::Result<Next> {
+        row.clear();
+        if self.left_in_batch == 0
+            && let Some(mut reason) = guarded(|| self.decode_batch())?
+        {
+            let first = self.row + 1;
+            self.row = self
+                .row
+                .saturating_add(std::mem::take(&mut self.left_in_group) as u64);
+            if self.row > first {
+                reason += &format!(
+                    "; this rejects the rest of the row group, up to row {}",
+                    self.row
+                );
+            }
+            return Ok(Next::Malformed(first, reason, String::new()));
+        }
+        let Some(left) = self.left_in_batch.checked_sub(1) else {
+            return Ok(Next::End);
         };
-        let (of, meaning) = (&*self.descriptor, Meaning::of(&self.descriptor));
-        if of.max_rep_level() > 1 {
-            return Err(invalid(
-                "a property cannot be a list of lists; leave it out with --column NAME:IGNORE",
-            ));
+        (self.left_in_batch, self.row) = (left, self.row + 1);
+        let (mut room, mut fits) = (RECORD_BYTES_MAX, true);
+        for column in &mut self.columns {
+            let cell = column.next_cell(&mut room);
+            fits &= cell.is_some();
+            row.push(cell.unwrap_or_default());
         }
-        match reader {
-            ColumnReader::BoolColumnReader(reader) => cells(reader, of, rows, Value::Bool),
-            ColumnReader::Int32ColumnReader(reader) if meaning == Meaning::Unsigned => {
-                cells(reader, of, rows, |it| Value::Int(it.cast_unsigned().into()))
-            }
-            ColumnReader::Int32ColumnReader(reader) => {
-                cells(reader, of, rows, |it| meaning.of_integer(it.into()))
-            }
-            ColumnReader::Int64ColumnReader(reader) => {
-                cells(reader, of, rows, |it| meaning.of_integer(it))
-            }
-            ColumnReader::Int96ColumnReader(reader) => {
-                cells(reader, of, rows, |it| values::of_int96(&it))
-            }
-            ColumnReader::FloatColumnReader(reader) => {
-                cells(reader, of, rows, |it| Value::Float(it.into()))
-            }
-            ColumnReader::DoubleColumnReader(reader) => cells(reader, of, rows, Value::Float),
-            ColumnReader::ByteArrayColumnReader(reader) => {
-                cells(reader, of, rows, |it| meaning.of_bytes(it.data()))
-            }
-            ColumnReader::FixedLenByteArrayColumnReader(reader) => {
-                cells(reader, of, rows, |it| meaning.of_bytes(it.data()))
-            }
-        }
+        row.extend(self.partition.iter().cloned());
+        Ok(match fits {
+            true => Next::Row(self.row),
+            false => Next::Malformed(
+                self.row,
+                format!("the row has more than {RECORD_BYTES_MAX} bytes"),
+                String::new(),
+            ),
+        })
     }
-}
-
-/// Reads some rows of a column. Definition levels tell nulls and empty lists, and repetition levels tell where a row begins.
-fn cells<T: DataType>(
-    reader: &mut ColumnReaderImpl<T>,
-    of: &ColumnDescriptor,
-    rows: usize,
-    convert: impl Fn(T::T) -> Value,
-) -> io::Result<Vec<Value>> {
-    let (mut definitions, mut repetitions, mut values) = (Vec::new(), Vec::new(), Vec::new());
-    let (read, ..) = reader
-        .read_records(
-            rows,
-            Some(&mut definitions),
-            Some(&mut repetitions),
-            &mut values,
-        )
-        .map_err(invalid)?;
-    if read != rows {
-        return Err(invalid("it has fewer rows than the file declares"));
-    }
-    let mut values = values.into_iter().map(convert);
-    if of.max_def_level() == 0 {
-        return Ok(values.collect());
-    }
-    let mut value = |level: &i16| {
-        if *level == of.max_def_level() {
-            values.next().unwrap_or_default()
-        } else {
-            Value::Null
-        }
-    };
-    if of.max_rep_level() == 0 {
-        return Ok(definitions.iter().map(value).collect());
-    }
-    let (mut cells, mut rest, of_item) = (
-        Vec::with_capacity(rows),
-        &definitions[..],
-        of.repeated_ancestor_def_level(),
-    );
-    for row in repetitions.chunk_by(|_, next| *next > 0) {
-        let (levels, later) = rest
-            .split_at_checked(row.len())
-            .ok_or_else(|| invalid("its levels are damaged"))?;
-        rest = later;
-        cells.push(match levels[0] {
-            level if level >= of_item => Value::List(levels.iter().map(&mut value).collect()),
-            level if level == of_item - 1 => Value::list([]),
-            _ => Value::Null,
-        });
-    }
-    Ok(cells)
 }
 
 impl Table for ParquetTable {
@@ -227,24 +233,22 @@ impl Table for ParquetTable {
     }
 
     fn ignore(&mut self, column: usize) {
-        self.columns[column].is_ignored = true;
+        if let Some(column) = self.columns.get_mut(column) {
+            column.is_ignored = true;
+        }
+    }
+
+    fn read_as_text(&mut self, column: usize) {
+        if let Some(column) = self.columns.get_mut(column) {
+            column.meaning = column.meaning.as_text();
+        }
     }
 
     fn read(&mut self, row: &mut Vec<Value>) -> io::Result<Next> {
-        if self.left_in_batch == 0 {
-            guarded(|| self.decode_batch())?;
+        if self.group == 0 {
+            self.choose_types()?;
         }
-        let Some(left) = self.left_in_batch.checked_sub(1) else {
-            return Ok(Next::End);
-        };
-        (self.left_in_batch, self.row) = (left, self.row + 1);
-        row.clear();
-        row.extend(
-            self.columns
-                .iter_mut()
-                .map(|column| column.cells.next().unwrap_or_default()),
-        );
-        Ok(Next::Row(self.row))
+        self.next_row(row)
     }
 
     fn has_typed_header(&self) -> bool {

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use num_bigint::{BigInt, Sign};
-use parquet::basic::{ConvertedType, LogicalType, TimeUnit};
+use parquet::basic::{ConvertedType, LogicalType, TimeUnit, Type};
 use parquet::data_type::Int96;
 use parquet::schema::types::ColumnDescriptor;
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::{Date, DateTime, LocalDateTime, LocalTime};
+use retrograph_graph::value::temporal::{Date, DateTime, Duration, LocalDateTime, LocalTime};
 use retrograph_ingest::records::number;
 
 const NANOSECONDS: i64 = 1_000_000_000;
@@ -24,7 +24,14 @@ pub(super) enum Meaning {
     Text,
     Uuid,
     Half,
+    /// Decimals of a scale, as numbers if they fit.
     Decimal(usize),
+    /// Decimals of a scale, as the nearest floats.
+    Rounded(usize),
+    /// Decimals of a scale, as their digits.
+    DecimalText(usize),
+    UnsignedText,
+    Interval,
     Date,
     Time(i64),
     Instant(i64),
@@ -50,6 +57,7 @@ impl Meaning {
             (_, ConvertedType::DECIMAL) => {
                 Self::Decimal(column.type_scale().clamp(0, 1_000) as usize)
             }
+            (_, ConvertedType::INTERVAL) => Self::Interval,
             (_, ConvertedType::DATE) => Self::Date,
             (_, ConvertedType::TIME_MILLIS) => Self::Time(1_000),
             (_, ConvertedType::TIME_MICROS) => Self::Time(1_000_000),
@@ -57,6 +65,34 @@ impl Meaning {
             (_, ConvertedType::TIMESTAMP_MICROS) => Self::Instant(1_000_000),
             (_, ConvertedType::UINT_32 | ConvertedType::UINT_64) => Self::Unsigned,
             _ => Self::Plain,
+        }
+    }
+
+    /// Whether a column may have values that neither an integer nor a float holds exactly.
+    pub fn may_overflow(self, column: &ColumnDescriptor) -> bool {
+        match self {
+            Self::Decimal(0) => column.type_precision() > 18,
+            Self::Decimal(_) => column.type_precision() > 15,
+            Self::Unsigned => column.physical_type() == Type::INT64,
+            _ => false,
+        }
+    }
+
+    /// The same column with all digits of its numbers, as text.
+    pub const fn as_text(self) -> Self {
+        match self {
+            Self::Decimal(scale) | Self::Rounded(scale) => Self::DecimalText(scale),
+            Self::Unsigned => Self::UnsignedText,
+            other => other,
+        }
+    }
+
+    fn of_decimal(self, unscaled: &BigInt, scale: usize) -> Value {
+        let text = decimal_text(unscaled, scale);
+        match self {
+            Self::Rounded(_) => text.parse().map_or(Value::Null, Value::Float),
+            Self::DecimalText(_) => Value::string(text),
+            _ => number(&text),
         }
     }
 
@@ -69,7 +105,10 @@ impl Meaning {
         };
         match self {
             Self::Unsigned if integer < 0 => Value::string(integer.cast_unsigned().to_string()),
-            Self::Decimal(scale) => decimal(&integer.into(), scale),
+            Self::UnsignedText => Value::string(integer.cast_unsigned().to_string()),
+            Self::Decimal(scale) | Self::Rounded(scale) | Self::DecimalText(scale) => {
+                self.of_decimal(&integer.into(), scale)
+            }
             Self::Date => Value::Date(Date { epoch_day: integer }),
             Self::Time(units) => Value::LocalTime(LocalTime {
                 nanosecond_of_day: integer.saturating_mul(NANOSECONDS / units).cast_unsigned(),
@@ -96,7 +135,10 @@ impl Meaning {
                 .try_into()
                 .ok()
                 .map(|bytes| Value::Float(half::f16::from_le_bytes(bytes).to_f64())),
-            Self::Decimal(scale) => Some(decimal(&BigInt::from_signed_bytes_be(bytes), scale)),
+            Self::Decimal(scale) | Self::Rounded(scale) | Self::DecimalText(scale) => {
+                Some(self.of_decimal(&BigInt::from_signed_bytes_be(bytes), scale))
+            }
+            Self::Interval => interval(bytes),
             _ => None,
         };
         value.unwrap_or_else(|| Value::Bytes(bytes.into()))
@@ -123,7 +165,22 @@ fn instant((epoch_second, nanosecond): (i64, u32)) -> Value {
     }))
 }
 
-fn decimal(unscaled: &BigInt, scale: usize) -> Value {
+/// Months, days and milliseconds, each in four bytes.
+fn interval(bytes: &[u8]) -> Option<Value> {
+    let (&[months, days, milliseconds], []) = bytes.as_chunks() else {
+        return None;
+    };
+    let [months, days, milliseconds] =
+        [months, days, milliseconds].map(|it| i64::from(u32::from_le_bytes(it)));
+    Some(Value::Duration(Arc::new(Duration {
+        months,
+        days,
+        seconds: milliseconds / 1_000,
+        nanoseconds: (milliseconds % 1_000) as i32 * 1_000_000,
+    })))
+}
+
+fn decimal_text(unscaled: &BigInt, scale: usize) -> String {
     let digits = format!("{:0>1$}", unscaled.magnitude().to_string(), scale + 1);
     let (whole, fraction) = digits.split_at(digits.len() - scale);
     let (sign, point) = (
@@ -134,5 +191,5 @@ fn decimal(unscaled: &BigInt, scale: usize) -> Value {
         },
         if scale > 0 { "." } else { "" },
     );
-    number(&format!("{sign}{whole}{point}{fraction}"))
+    format!("{sign}{whole}{point}{fraction}")
 }

@@ -323,6 +323,27 @@ pub(crate) fn told<'c>(text: &str, columns: &'c [String], kind: FileKind) -> Opt
     })
 }
 
+/// Whether what follows a colon in a heading is a type or a role. Otherwise the colon belongs to the name, as in `Name:`.
+pub(crate) fn names_a_type(text: &str) -> bool {
+    let bare = text.split(['{', '(']).next().unwrap_or_default();
+    bare.contains(':') && parse_field(bare.trim()).is_ok()
+}
+
+/// The place of a cell that shows that a first line is a row of data: a number, unless it is a year after the first column.
+/// A line is a header anyway if one of its columns has a type or a role.
+pub(crate) fn cell_of_data(columns: &[&str]) -> Option<usize> {
+    let is_data = |(at, text): (usize, &&str)| {
+        let is_year = at > 0
+            && text
+                .trim()
+                .parse()
+                .is_ok_and(|year: u16| (1800..2200).contains(&year));
+        !is_year && text.trim().parse().is_ok_and(f64::is_finite)
+    };
+    let place = columns.iter().enumerate().position(is_data);
+    place.filter(|_| !columns.iter().any(|text| names_a_type(text)))
+}
+
 /// The name of a column in lower case and without its type: `id` for `id:ID(P)` and for `:ID`.
 pub(super) fn title(text: &str) -> String {
     let text = text.trim_matches(['\u{FEFF}', '"', ' ']);

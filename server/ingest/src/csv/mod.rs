@@ -33,7 +33,6 @@ use reader::{Outcome, Reader, Record};
 use row::Row;
 use titles::{Likeness, OTHER_HEADER, Titles};
 
-pub use crate::input::Encoding;
 pub use crate::reading::number::DecimalMark;
 pub use crate::reading::pattern::Pattern;
 pub use brackets::Brackets;

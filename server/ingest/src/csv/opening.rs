@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::delimiter::{self, Candidate};
-use super::header::{Field, FileKind, Header, told};
+use super::header::{Field, FileKind, Header, cell_of_data, told};
 use super::reader::{Outcome, Reader, Record};
 use super::titles::{Likeness, OTHER_HEADER, Titles};
 use super::{CsvOptions, CsvSource, foreign};
@@ -159,6 +159,14 @@ impl CsvSource {
         }
         if let Some(message) = foreign::dialect_of(&columns) {
             return Err(wrong(file, (record.line, 1), message.to_owned()));
+        }
+        if let Some(at) = cell_of_data(&columns) {
+            let message = format!(
+                "the first line has the number {0}, so it seems to be a row and no header; put a header in a file of its own, as in \
+                 --nodes Label=header.csv,data.csv. If it is a header, say --column {0}:string",
+                columns[at].trim()
+            );
+            return Err(wrong(file, record.place(at), message));
         }
         Header::parse(columns.into_iter(), kind)
             .map_err(|bad| wrong(file, record.place(bad.index), bad.message))

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::{Brackets, DecimalMark, Encoding, Pattern};
+use super::{Brackets, DecimalMark, Pattern};
+use crate::Encoding;
 
 /// Some files of one kind that share a header.
 #[derive(Clone, Debug)]
@@ -69,6 +70,8 @@ pub struct CsvOptions {
     pub date_format: Option<Arc<Pattern>>,
     /// The encoding of files that do not say it themselves; UTF-8 if it is not named.
     pub encoding: Option<Encoding>,
+    /// Where the objects of a JSON file have their records, such as `data.results`.
+    pub records: Option<String>,
     /// Files after the first of a group begin with a header line of their own, to be skipped, as are lines
     /// that repeat the header. A first line that is the same as the header is skipped anyway.
     pub ignore_data_headers: bool,
@@ -103,6 +106,7 @@ impl Default for CsvOptions {
             decimal: None,
             date_format: None,
             encoding: None,
+            records: None,
             ignore_data_headers: false,
             skip_lines: 0,
             has_integer_ids: false,

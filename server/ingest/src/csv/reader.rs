@@ -148,7 +148,7 @@ impl Record {
                     self.raw[at]
                 );
                 self.undecodable = Some(Malformed {
-                    remedy: Some("another encoding can be named, such as --encoding windows-1252"),
+                    remedy: Some(retrograph_textfile::NAME_THE_ENCODING),
                     ..self.malformed(line, line_start, at, reason)
                 });
             }
@@ -224,6 +224,16 @@ impl<R: BufRead> Reader<R> {
     /// Passes over lines, whatever they hold.
     pub(crate) fn skip_lines(&mut self, count: u64) -> io::Result<()> {
         while self.line < count && self.read_line(&mut Vec::new())? != LineRead::End {}
+        Ok(())
+    }
+
+    /// Passes over the empty lines that come next, unless `is_over` says that nobody waits for the record behind them.
+    pub(crate) fn skip_empty_lines(&mut self, is_over: &dyn Fn() -> bool) -> io::Result<()> {
+        let lines = lines::skip_empty(&mut self.input, is_over)?;
+        if lines > 0 {
+            self.plain.clear();
+            self.line += lines;
+        }
         Ok(())
     }
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use retrograph_cypher::split_statements;
 
 use crate::change::Change;
-use crate::input::{Encoding, Input};
 use crate::source::{Event, Item, Place};
+use crate::{Encoding, Input};
 
 /// The most bytes of such a file.
 const BYTES_MAX: u64 = 16 << 20;

@@ -32,6 +32,21 @@ pub fn is_formula(text: &str) -> bool {
     text.starts_with(['\t', '\r']) || text.trim_start().starts_with(['=', '+', '-', '@'])
 }
 
+/// Whether a spreadsheet would take a cell of this text for a formula, a number, a date, a time or a boolean.
+pub fn needs_apostrophe(text: &str) -> bool {
+    const MONTHS: &str =
+        " january february march april may june july august september october november december";
+    let lower = text.trim().to_lowercase();
+    let is_part = |word: &str| {
+        ["", "e", "t", "z", "am", "pm"].contains(&word)
+            || word.len() > 2 && MONTHS.contains(&format!(" {word}"))
+    };
+    let has_only_parts = lower.split(|it: char| !it.is_alphabetic()).all(is_part);
+    is_formula(text)
+        || ["true", "false"].contains(&&*lower)
+        || has_only_parts && lower.contains(|it: char| it.is_ascii_digit())
+}
+
 /// The options of a column that make the import read its cells as they were meant.
 const BRACKETS_ARE_TEXT: &str = "brackets:text";
 const FORMULAS_ARE_MARKED: &str = "spreadsheet:true";
@@ -93,11 +108,12 @@ impl Columns {
                 if is_list && in_brackets(&text, ';').is_some() {
                     options.insert(BRACKETS_ARE_TEXT);
                 }
-                if is_formula(&text) {
-                    match self.formulas {
-                        Formulas::Counted => self.formula_count += 1,
-                        Formulas::Marked => _ = options.insert(FORMULAS_ARE_MARKED),
+                match self.formulas {
+                    Formulas::Counted => self.formula_count += u64::from(is_formula(&text)),
+                    Formulas::Marked if needs_apostrophe(&text) => {
+                        _ = options.insert(FORMULAS_ARE_MARKED)
                     }
+                    Formulas::Marked => {}
                 }
             }
             match (*known, kind) {
@@ -139,7 +155,7 @@ impl Columns {
             let (_, value) = properties.next_if(|(other, _)| other == key)?;
             let mut text = text_of(value);
             if options.contains(FORMULAS_ARE_MARKED)
-                && (is_formula(&text) || text.starts_with('\''))
+                && (needs_apostrophe(&text) || text.starts_with('\''))
             {
                 text.insert(0, '\'');
             }
@@ -280,7 +296,7 @@ pub fn export_csv(
     })?;
     let mut nodes = CsvFile::create(directory.join("nodes.csv"))?;
     let header = [":ID", ":LABEL"].map(str::to_owned).into_iter();
-    nodes.write(header.chain(node_header).map(Some))?;
+    nodes.write_header(header.chain(node_header), formulas)?;
     read.pass_nodes(|node, data| {
         report.nodes += 1;
         let labels = names.labels(&data).join(ARRAY_DELIMITER);
@@ -292,7 +308,7 @@ pub fn export_csv(
     nodes.finish()?;
     let mut relationships = CsvFile::create(directory.join("relationships.csv"))?;
     let header = [":START_ID", ":END_ID", ":TYPE"].map(str::to_owned);
-    relationships.write(header.into_iter().chain(relationship_header).map(Some))?;
+    relationships.write_header(header.into_iter().chain(relationship_header), formulas)?;
     read.pass_relationships(|data| {
         let (type_id, start, end) = (data.type_id(), data.start(), data.end());
         report.relationships += 1;
@@ -321,6 +337,19 @@ impl CsvFile {
             }),
             Err(source) => Err(ExportError::Write { path, source }),
         }
+    }
+
+    /// Without a byte order mark, Excel reads a file in the code page of the system.
+    fn write_header(
+        &mut self,
+        columns: impl Iterator<Item = String>,
+        formulas: Formulas,
+    ) -> Result<(), ExportError> {
+        let mut columns = Vec::from_iter(columns);
+        if formulas == Formulas::Marked {
+            columns[0].insert(0, '\u{FEFF}');
+        }
+        self.write(columns.into_iter().map(Some))
     }
 
     fn write(&mut self, fields: impl Iterator<Item = Option<String>>) -> Result<(), ExportError> {

@@ -14,7 +14,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-pub use csv::{Formulas, export_csv, is_formula};
+pub use csv::{Formulas, export_csv, is_formula, needs_apostrophe};
 pub use history::export_history;
 pub use line::Line;
 use retrograph_engine::{personal_statements, schema_statements};

@@ -25,10 +25,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::csv::file_name;
-use crate::input::Input;
 use crate::json::{self, ParseError};
 use crate::lines::{self, RECORD_BYTES_MAX};
 use crate::source::{Event, Item, Place, Progress, Reject, Source, SourceError};
+use crate::{Encoding, Input};
 use pieces::Pieces;
 use tree::Tree;
 
@@ -39,6 +39,7 @@ pub struct JsonLinesSource {
     size: u64,
     /// Whether it can be read again.
     is_file: bool,
+    encoding: Option<Encoding>,
     form: Form,
     line: u64,
     buffer: Vec<u8>,
@@ -57,7 +58,7 @@ impl JsonLinesSource {
     ///
     /// # Errors
     /// If it cannot be read.
-    pub fn open(path: &Path) -> Result<Self, SourceError> {
+    pub fn open(path: &Path, encoding: Option<Encoding>) -> Result<Self, SourceError> {
         let error = |source| SourceError::Read {
             path: path.to_owned(),
             source,
@@ -68,7 +69,8 @@ impl JsonLinesSource {
             name: path.display().to_string().into(),
             size: data.len(),
             is_file: data.is_file(),
-            form: open(path).map_err(error)?,
+            encoding,
+            form: open(path, encoding).map_err(error)?,
             line: 0,
             buffer: Vec::new(),
             line_bytes_max: RECORD_BYTES_MAX,
@@ -129,8 +131,8 @@ impl JsonLinesSource {
     }
 }
 
-fn open(path: &Path) -> std::io::Result<Form> {
-    let mut input = Input::open(path, None)?;
+fn open(path: &Path, encoding: Option<Encoding>) -> std::io::Result<Form> {
+    let mut input = Input::open(path, encoding)?;
     let form = pieces::form_of(input.fill_buf()?);
     Ok(match form {
         None => Form::Lines(input),
@@ -222,7 +224,7 @@ impl Source for JsonLinesSource {
     }
 
     fn restart(&mut self) -> Result<(), SourceError> {
-        self.form = open(&self.path).map_err(|error| self.read_error(error))?;
+        self.form = open(&self.path, self.encoding).map_err(|error| self.read_error(error))?;
         self.line = 0;
         Ok(())
     }
@@ -239,7 +241,7 @@ mod tests {
         let node = r#"{"type":"node","id":"7","properties":{}}"#;
         let long = r#"{"type":"node","id":"8","properties":{"text":"0123456789"}}"#;
         std::fs::write(&path, format!("{node}\n{long}\n{node}\n")).unwrap();
-        let mut source = JsonLinesSource::open(&path).unwrap();
+        let mut source = JsonLinesSource::open(&path, None).unwrap();
         source.line_bytes_max = node.len() + 1;
         let mut next = || match source.next().unwrap() {
             Some(Event::Item(item)) => Ok(item.place.line),
@@ -265,7 +267,7 @@ mod tests {
         let path = folder.path().join("export.json");
         let read = |text: &str| -> Vec<String> {
             std::fs::write(&path, text).unwrap();
-            let mut source = JsonLinesSource::open(&path).unwrap();
+            let mut source = JsonLinesSource::open(&path, None).unwrap();
             std::iter::from_fn(|| match source.next().unwrap()? {
                 Event::Item(item) => Some(format!("{:?}", item.change)),
                 Event::Reject(reject) => panic!("{text}: {reject:?}"),
@@ -283,7 +285,7 @@ mod tests {
             assert_eq!(read(&text), wanted, "{text}");
         }
         std::fs::write(&path, format!("[{one},")).unwrap();
-        let mut source = JsonLinesSource::open(&path).unwrap();
+        let mut source = JsonLinesSource::open(&path, None).unwrap();
         assert!(source.next().is_ok());
         assert!(source.next().unwrap_err().to_string().contains("ends"));
     }

@@ -89,7 +89,7 @@ impl CsvSource for QueryFiles {
 
     fn open_json(&self, url: &str, is_over: &dyn Fn() -> bool) -> Result<JsonFile, String> {
         let (mut records, url) = (
-            self.open_with(url, is_over, JsonRecords::open)?,
+            self.open_with(url, is_over, |path| JsonRecords::open(path, None))?,
             url.to_owned(),
         );
         let mut next = move || -> Result<Option<Value>, String> {
@@ -117,10 +117,17 @@ struct OpenCsv {
 }
 
 impl CsvFile for OpenCsv {
-    fn read(&mut self, fields: &mut Vec<Option<Arc<str>>>) -> Result<Option<u64>, String> {
+    fn read(
+        &mut self,
+        fields: &mut Vec<Option<Arc<str>>>,
+        is_over: &dyn Fn() -> bool,
+    ) -> Result<Option<u64>, String> {
         let record = &mut self.record;
         self.can_go_on = false;
-        let outcome = self.reader.read(record);
+        let outcome = self
+            .reader
+            .skip_empty_lines(is_over)
+            .and_then(|()| self.reader.read(record));
         match outcome.map_err(|error| format!("`{}` cannot be read: {error}", self.url))? {
             Outcome::End => Ok(None),
             Outcome::Malformed(bad) => {

@@ -13,7 +13,7 @@ use retrograph_graph::value::Value;
 pub use self::apoc::{is_apoc_export, open_apoc_export};
 pub use self::delimited::CsvTable;
 pub use self::json::{JsonTable, has_plain_records};
-use crate::csv::header::{Field, FileKind, Header, told};
+use crate::csv::header::{Field, FileKind, Header, cell_of_data, names_a_type, told};
 use crate::csv::names::Names;
 use crate::csv::reader::Record;
 use crate::csv::row::Row;
@@ -58,6 +58,9 @@ pub trait Table: Send {
 
     /// Says that a column will not be used, so that it need not be readable.
     fn ignore(&mut self, _column: usize) {}
+
+    /// Says that a column is wanted as text, so that its numbers keep all their digits.
+    fn read_as_text(&mut self, _column: usize) {}
 
     /// Replaces `row` by the next one, which has a value for each column.
     ///
@@ -213,8 +216,8 @@ impl TableSource {
             .map_err(unread(&file.path))?;
         let file_name: Arc<str> = file.path.display().to_string().into();
         let is_name = |text: &str| {
-            !table.has_typed_header()
-                && text.contains(':')
+            text.contains(':')
+                && !(table.has_typed_header() && names_a_type(text))
                 && !ROLES.iter().any(|role| text.contains(role))
         };
         let texts =
@@ -227,6 +230,20 @@ impl TableSource {
                     None => (text.clone(), false),
                 });
         let texts = Vec::from_iter(texts);
+        let headings = Vec::from_iter(texts.iter().map(|(text, _)| text.as_str()));
+        if let Some(at) = cell_of_data(&headings).filter(|_| table.has_typed_header()) {
+            return Err(SourceError::Header {
+                place: Place {
+                    file: file_name,
+                    line: 1,
+                    column: at as u64 + 1,
+                },
+                message: format!(
+                    "the first row has the number {0}, so it seems to be no header; add a header row. If it is a header, say --column {0}:string",
+                    headings[at]
+                ),
+            });
+        }
         let mut header = Header::parse(texts.iter().map(|(text, _)| text.as_str()), file.kind)
             .map_err(|bad| SourceError::Header {
                 place: Place {
@@ -254,10 +271,14 @@ impl TableSource {
                         .is_some_and(|(before, _)| *before == **name),
                     _ => false,
                 });
-        let keeps_type = keeps_type.collect();
-        (0..header.fields.len())
-            .filter(|at| matches!(header.fields[*at], Field::Ignore))
-            .for_each(|at| table.ignore(at));
+        let keeps_type: Vec<bool> = keeps_type.collect();
+        for (at, field) in header.fields.iter().enumerate() {
+            match field {
+                Field::Ignore => table.ignore(at),
+                _ if !keeps_type[at] => table.read_as_text(at),
+                _ => {}
+            }
+        }
         Ok(Reading {
             table,
             header,

@@ -77,7 +77,11 @@ fn load_history(path: &std::path::Path, stop_after: Option<u64>) -> Arc<Graph> {
             stop_after,
             ..Watch::default()
         };
-        let loaded = watch.load(&copy, &mut JsonLinesSource::open(path).unwrap(), &options);
+        let loaded = watch.load(
+            &copy,
+            &mut JsonLinesSource::open(path, None).unwrap(),
+            &options,
+        );
         if loaded
             .unwrap_or_else(|error| panic!("{error}: {}", fs::read_to_string(path).unwrap()))
             .is_complete
@@ -151,7 +155,11 @@ fn a_restart_removes_what_has_ended() {
             ..LoadOptions::new("j", "t")
         };
         Watch::default()
-            .load(&graph, &mut JsonLinesSource::open(&path).unwrap(), &options)
+            .load(
+                &graph,
+                &mut JsonLinesSource::open(&path, None).unwrap(),
+                &options,
+            )
             .unwrap();
     }
     assert_eq!(

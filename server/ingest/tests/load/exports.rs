@@ -27,7 +27,7 @@ fn from_lines(graph: &Arc<Graph>, history: bool) -> Arc<Graph> {
         history,
         ..LoadOptions::new("j", "t")
     };
-    let mut source = JsonLinesSource::open(&path).unwrap();
+    let mut source = JsonLinesSource::open(&path, None).unwrap();
     let loaded = Watch::default().load(&copy, &mut source, &options);
     loaded.unwrap_or_else(|error| panic!("{error}: {}", fs::read_to_string(&path).unwrap()));
     copy
@@ -156,7 +156,7 @@ fn a_list_of_several_types_comes_back_from_json_lines_and_is_refused_by_csv() {
         let line = format!(r#"{{"type":"node","id":"1","properties":{{"l":{list}}}}}"#);
         let path = write(folder.path(), "g.jsonl", line.as_bytes());
         let graph = Graph::in_memory().unwrap();
-        let mut source = JsonLinesSource::open(&path).unwrap();
+        let mut source = JsonLinesSource::open(&path, None).unwrap();
         Watch::default()
             .load(&graph, &mut source, &LoadOptions::new("j", "t"))
             .unwrap();
@@ -222,7 +222,7 @@ fn a_statement_in_a_file_of_data_makes_schema_and_nothing_else() {
         ..LoadOptions::new("j", "t")
     };
     let mut watch = Watch::default();
-    let mut source = JsonLinesSource::open(&path).unwrap();
+    let mut source = JsonLinesSource::open(&path, None).unwrap();
     let report = watch.load(&graph, &mut source, &options).unwrap();
     let places: Vec<u64> = watch
         .rejects

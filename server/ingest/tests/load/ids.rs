@@ -52,7 +52,7 @@ fn ids_are_compared_by_column_and_by_type() {
 fn change(graph: &Arc<Graph>, existing: &str, lines: &str) -> Result<Vec<String>, LoadError> {
     let folder = tempfile::tempdir().unwrap();
     let mut source =
-        JsonLinesSource::open(&write(folder.path(), "a.jsonl", lines.as_bytes())).unwrap();
+        JsonLinesSource::open(&write(folder.path(), "a.jsonl", lines.as_bytes()), None).unwrap();
     let options = LoadOptions {
         job: format!("{existing} {lines}").into(),
         existing: vec![ExistingSpace::parse(existing).unwrap()],

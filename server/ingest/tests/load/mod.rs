@@ -325,7 +325,7 @@ not json
         batch_events: 2,
         ..LoadOptions::new("j", "t")
     };
-    let mut source = JsonLinesSource::open(&path).unwrap();
+    let mut source = JsonLinesSource::open(&path, None).unwrap();
     let report = watch.load(&graph, &mut source, &options).unwrap();
     let lines: Vec<_> = watch
         .rejects

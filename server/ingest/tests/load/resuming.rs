@@ -40,7 +40,7 @@ fn input(folder: &Path, format: &str, people: &[&str], knows: &[(&str, &str)]) -
     });
     let lines: Vec<String> = people.chain(knows).collect();
     let path = write(folder, "g.jsonl", lines.join("\n").as_bytes());
-    Box::new(JsonLinesSource::open(&path).unwrap())
+    Box::new(JsonLinesSource::open(&path, None).unwrap())
 }
 
 fn options(batch_events: usize) -> LoadOptions {
@@ -281,7 +281,7 @@ fn relationships_may_stand_before_their_nodes() {
                     stop_after: Some(stop_after),
                     ..Watch::default()
                 };
-                let mut source = JsonLinesSource::open(&path).unwrap();
+                let mut source = JsonLinesSource::open(&path, None).unwrap();
                 let report = watch.load(&graph, &mut source, &options).unwrap();
                 if report.is_complete {
                     break report;

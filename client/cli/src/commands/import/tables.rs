@@ -13,7 +13,7 @@ use retrograph_ingest::table::{
 };
 
 use super::import;
-use crate::args::{CsvArguments, TableArguments, XlsxArguments};
+use crate::args::{CsvArguments, JsonArguments, TableArguments, XlsxArguments};
 use crate::failure::{Failure, Kind};
 use crate::remote::Place;
 
@@ -22,7 +22,7 @@ pub(super) fn csv(place: &Place, arguments: &CsvArguments) -> Result<(), Failure
     let mut options = CsvOptions {
         delimiter: arguments.delimiter,
         quote: arguments.quote.0,
-        encoding: arguments.encoding,
+        encoding: arguments.text.encoding,
         ignore_data_headers: arguments.ignore_data_headers,
         has_backslash_escapes: admin.legacy_style_quoting,
         ignores_extra_columns: admin.ignore_extra_columns,
@@ -79,7 +79,7 @@ pub(super) fn parquet(place: &Place, arguments: &TableArguments) -> Result<(), F
 }
 
 pub(super) fn xlsx(place: &Place, arguments: &XlsxArguments) -> Result<(), Failure> {
-    let (mut options, skipped) = (options(&arguments.table)?, arguments.table.skip_lines);
+    let mut options = options(&arguments.table)?;
     // The sheet becomes a part of the name, so that each sheet is a job of its own.
     let files = options
         .nodes
@@ -92,15 +92,22 @@ pub(super) fn xlsx(place: &Place, arguments: &XlsxArguments) -> Result<(), Failu
     {
         file.as_mut_os_string().push(format!("!{sheet}"));
     }
+    let reading = options.clone();
     let open: Opener = Arc::new(move |path, _| {
         let (book, sheet) = archive::split(path);
-        Ok(Box::new(XlsxTable::open(&book, sheet.as_deref(), skipped)?))
+        Ok(Box::new(XlsxTable::open(
+            &book,
+            sheet.as_deref(),
+            &reading,
+        )?))
     });
     load(place, "xlsx", &arguments.table, options, open)
 }
 
 /// An export of nodes and relationships, or else plain records.
-pub(super) fn json(place: &Place, mut arguments: TableArguments) -> Result<(), Failure> {
+pub(super) fn json(place: &Place, arguments: JsonArguments) -> Result<(), Failure> {
+    let (records, encoding, mut arguments) =
+        (arguments.records, arguments.text.encoding, arguments.table);
     // A source is read more than once, and a pipe cannot be.
     let piped = arguments
         .file
@@ -114,31 +121,36 @@ pub(super) fn json(place: &Place, mut arguments: TableArguments) -> Result<(), F
         .as_ref()
         .map(|(_, path)| path.clone())
         .or(arguments.file);
-    match &arguments.file {
-        Some(file)
-            if arguments.schema.is_some()
-                && !arguments.describes_columns()
-                && !has_plain_records(file) =>
-        {
-            Err(Failure::of(
-                Kind::Usage,
-                "--schema is for plain records; an export has its own constraints and indexes",
-            ))
-        }
-        Some(file) if !arguments.describes_columns() && !has_plain_records(file) => import(
+    let is_export = |file: &&PathBuf| {
+        records.is_none() && !arguments.describes_columns() && !has_plain_records(file, encoding)
+    };
+    match arguments.file.as_ref().filter(is_export) {
+        Some(_) if arguments.schema.is_some() => Err(Failure::of(
+            Kind::Usage,
+            "--schema is for plain records; an export has its own constraints and indexes",
+        )),
+        Some(file) => import(
             place,
-            &|| JsonLinesSource::open(file),
+            &|| JsonLinesSource::open(file, encoding),
             &arguments.import,
             file,
         )
         .map(drop),
-        _ => load(
-            place,
-            "JSON",
-            &arguments,
-            options(&arguments)?,
-            Arc::new(|path, _| Ok(Box::new(JsonTable::open(path)?))),
-        ),
+        None => {
+            let options = CsvOptions {
+                encoding,
+                records,
+                ..options(&arguments)?
+            };
+            let reading = options.clone();
+            load(
+                place,
+                "JSON",
+                &arguments,
+                options,
+                Arc::new(move |path, _| Ok(Box::new(JsonTable::open(path, &reading)?))),
+            )
+        }
     }
 }
 

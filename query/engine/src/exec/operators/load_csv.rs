@@ -54,7 +54,7 @@ pub(crate) fn load(
         let opened = source.open(&url, load.terminator, &|| context.check_limits().is_err());
         context.check_limits()?;
         let mut file = opened.map_err(failed)?;
-        let mut rows = Rows::new(load, &url, &mut *file)?;
+        let mut rows = Rows::new(load, &url, &mut *file, context)?;
         loop {
             let (values, lines) = rows.next_batch(context)?;
             if values.is_empty() {
@@ -91,7 +91,12 @@ struct Rows<'f> {
 }
 
 impl<'f> Rows<'f> {
-    fn new(load: &LoadCsv, url: &'f str, file: &'f mut dyn CsvFile) -> Result<Self, QueryError> {
+    fn new(
+        load: &LoadCsv,
+        url: &'f str,
+        file: &'f mut dyn CsvFile,
+        context: &Context<'_>,
+    ) -> Result<Self, QueryError> {
         let mut rows = Self {
             url,
             file,
@@ -100,7 +105,9 @@ impl<'f> Rows<'f> {
             is_done: false,
         };
         if load.headers {
-            match rows.file.read(&mut rows.fields).map_err(failed)? {
+            let read = rows.read(context);
+            context.check_limits()?;
+            match read.map_err(|(message, _)| failed(message))? {
                 Some(line) => rows.headers = Some(headers(&rows.fields, url, line)?),
                 None => rows.is_done = true,
             }
@@ -117,7 +124,7 @@ impl<'f> Rows<'f> {
         let mut bytes = 0;
         while !self.is_done && values.len() < BATCH_ROWS_MAX && bytes < BATCH_BYTES_MAX {
             context.tick(1)?;
-            let line = match self.read() {
+            let line = match self.read(context) {
                 Ok(Some(line)) => line,
                 Ok(None) => {
                     self.is_done = true;
@@ -153,8 +160,10 @@ impl<'f> Rows<'f> {
     }
 
     /// Reads a record into the fields. What is wrong with it, and whether others can be read behind it.
-    fn read(&mut self) -> Result<Option<u64>, (String, bool)> {
-        let read = self.file.read(&mut self.fields);
+    fn read(&mut self, context: &Context<'_>) -> Result<Option<u64>, (String, bool)> {
+        let read = self
+            .file
+            .read(&mut self.fields, &|| context.check_limits().is_err());
         let line = read.map_err(|message| (message, self.file.can_go_on()))?;
         let (Some(line), Some(headers)) = (line, &self.headers) else {
             return Ok(line);
@@ -183,7 +192,7 @@ impl<'f> Rows<'f> {
             if let Err(error) = context.tick(1) {
                 return error;
             }
-            match self.read() {
+            match self.read(context) {
                 Ok(Some(_)) => {}
                 Ok(None) => break,
                 Err((message, goes_on)) => {
@@ -194,6 +203,9 @@ impl<'f> Rows<'f> {
                     }
                 }
             }
+        }
+        if let Err(error) = context.check_limits() {
+            return error;
         }
         let rest = match count - told.len() {
             0 => String::new(),
