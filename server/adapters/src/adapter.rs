@@ -5,11 +5,14 @@ use std::num::NonZeroU64;
 use std::path::{Component, Path, PathBuf};
 
 use retrograph_cypher::split_statements;
-use retrograph_ingest::Input;
+use retrograph_ingest::{Encoding, Input};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 
+use crate::deletion::DeletionsMax;
+use crate::fields::Fields;
 use crate::mapping::Mapping;
+use crate::writer::Origin;
 use crate::{AdapterError, of_file};
 
 pub(crate) const MANIFEST: &str = "adapter.toml";
@@ -38,6 +41,8 @@ struct Limits {
     throughput_min: Option<u64>,
     #[serde(default)]
     rejects_max: u64,
+    #[serde(default)]
+    deletions_max: DeletionsMax,
 }
 
 #[derive(Deserialize)]
@@ -51,6 +56,9 @@ struct StreamEntry {
     flatten: bool,
     #[serde(default)]
     complete: bool,
+    encoding: Option<String>,
+    #[serde(default)]
+    fields: Fields,
     mapping: PathBuf,
     deletion: Option<PathBuf>,
     listing: Option<PathBuf>,
@@ -82,6 +90,7 @@ pub(crate) struct Stream {
     pub files: Option<PathBuf>,
     /// Whether each input has all records, so that the others are deleted.
     pub is_complete: bool,
+    pub encoding: Option<Encoding>,
     pub mapping: Mapping,
 }
 
@@ -97,6 +106,8 @@ pub struct Adapter {
     pub throughput_min: Option<u64>,
     /// How many rejects a run passes over.
     pub rejects_max: u64,
+    /// How many records a run deletes because an input lacks them.
+    pub deletions_max: DeletionsMax,
     /// What its fixtures give.
     pub expectations: Vec<Expectation>,
     /// The SHA-256 of its manifest and mappings.
@@ -162,7 +173,7 @@ impl Adapter {
                 )));
             }
             let mut mapping = Mapping::new(entry.name, entry.key, &script);
-            mapping.flattens = entry.flatten;
+            (mapping.flattens, mapping.fields) = (entry.flatten, entry.fields);
             mapping.delete_with(
                 entry
                     .deletion
@@ -175,6 +186,12 @@ impl Adapter {
             streams.push(Stream {
                 files: entry.files,
                 is_complete: entry.complete,
+                encoding: entry
+                    .encoding
+                    .as_deref()
+                    .map(str::parse)
+                    .transpose()
+                    .map_err(wrong)?,
                 mapping,
             });
         }
@@ -182,6 +199,7 @@ impl Adapter {
             records_per_second,
             throughput_min,
             rejects_max,
+            deletions_max,
         } = manifest.limits;
         let (digest, fixtures) = (hex::encode(digest.finalize()), folder.join("fixtures"));
         Ok(Self {
@@ -190,12 +208,27 @@ impl Adapter {
             records_per_second,
             throughput_min,
             rejects_max,
+            deletions_max,
             expectations: manifest.expect,
             digest,
             fixtures,
             setup,
             streams,
         })
+    }
+
+    /// Reads the files of all streams in an encoding, whatever the manifest says.
+    pub fn set_encoding(&mut self, encoding: Encoding) {
+        for stream in &mut self.streams {
+            stream.encoding = Some(encoding);
+        }
+    }
+
+    pub(crate) fn origin(&self) -> Origin {
+        Origin {
+            feed: format!("adapter {}", self.name),
+            licence: self.licence.recorded(),
+        }
     }
 }
 
@@ -274,7 +307,7 @@ impl Licence {
     }
 
     /// What is recorded as the activity of commits.
-    pub(crate) fn recorded(&self) -> String {
+    fn recorded(&self) -> String {
         format!(
             "licence: {}; terms: {}; attribution: {}",
             self.spdx, self.terms, self.attribution

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use retrograph_formats::{ParquetTable, XlsxTable};
 use retrograph_graph::value::Value;
 use retrograph_ingest::csv::CsvOptions;
-use retrograph_ingest::json;
 use retrograph_ingest::records::{JsonRecords, Record};
 use retrograph_ingest::table::{CsvTable, Next, Table};
+use retrograph_ingest::{Encoding, json};
 
 pub(crate) enum Records {
     Json(JsonRecords),
@@ -22,18 +22,22 @@ pub(crate) enum Records {
 }
 
 impl Records {
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub fn open(path: &Path, encoding: Option<Encoding>) -> io::Result<Self> {
         let name = path.to_string_lossy().to_ascii_lowercase();
+        let options = CsvOptions {
+            encoding,
+            ..CsvOptions::default()
+        };
         let table: Box<dyn Table> = match name
             .trim_end_matches(".gz")
             .trim_end_matches(".zip")
             .rsplit('.')
             .next()
         {
-            Some("csv" | "tsv") => Box::new(CsvTable::open(path, &CsvOptions::default())?),
-            Some("parquet") => Box::new(ParquetTable::open(path)?),
-            Some("xlsx") => Box::new(XlsxTable::open(path, None, &CsvOptions::default())?),
-            _ => return JsonRecords::open(path, None).map(Self::Json),
+            Some("csv" | "tsv") => Box::new(CsvTable::open(path, &options)?),
+            Some("parquet") => Box::new(ParquetTable::open(path)?.without_rounding()),
+            Some("xlsx") => Box::new(XlsxTable::open(path, None, &options)?),
+            _ => return JsonRecords::open(path, encoding).map(Self::Json),
         };
         Ok(Self::Table {
             names: table
@@ -45,6 +49,14 @@ impl Records {
             row: Vec::new(),
             malformed: None,
         })
+    }
+
+    /// The columns of a table. JSON has none.
+    pub fn columns(&self) -> Option<&[Arc<str>]> {
+        match self {
+            Self::Json(_) => None,
+            Self::Table { names, .. } => Some(names),
+        }
     }
 
     pub fn read(&mut self) -> io::Result<Option<Record>> {

@@ -5,6 +5,7 @@
 use std::time::{Duration, Instant};
 
 use retrograph_graph::value::{Map, Value};
+use sha2::{Digest, Sha256};
 
 use crate::{Refusal, Target};
 
@@ -60,12 +61,8 @@ impl Job {
         {
             return Ok(job);
         }
-        let now = std::time::UNIX_EPOCH
-            .elapsed()
-            .unwrap_or_default()
-            .as_millis();
         job = Self {
-            name: format!("{adapter}@{now}"),
+            name: format!("{adapter}@{}", now_ms()),
             version: answer.version,
             steps: 0,
             ..job
@@ -98,4 +95,47 @@ impl Job {
         (self.steps, self.done, self.stepped_at) = (step, done, Instant::now());
         Ok(())
     }
+}
+
+/// The latest version of a Singer stream that a run has activated. Each activation is a job of one step, whose subject has the version.
+pub(crate) fn active_version(
+    target: &mut dyn Target,
+    stream: &str,
+) -> Result<Option<i64>, Refusal> {
+    let query = "CALL graph.jobs() YIELD kind, job, subject WHERE kind = 'adapter' AND job STARTS WITH $prefix \
+        RETURN max(toInteger(split(subject, ' ')[-1])) AS version";
+    let prefix = Value::string(activation_prefix(stream));
+    let answer = target.run("job", query, Map::from([("prefix".into(), prefix)]))?;
+    Ok(answer.rows.first().and_then(|row| row["version"].as_i64()))
+}
+
+/// Records that a version of a Singer stream is active.
+pub(crate) fn activate(
+    target: &mut dyn Target,
+    stream: &str,
+    version: i64,
+    graph_version: u64,
+) -> Result<(), Refusal> {
+    let mut job = Job {
+        name: format!("{}{}", activation_prefix(stream), now_ms()),
+        subject: format!("Singer version {version}"),
+        version: graph_version,
+        steps: 0,
+        stepped_at: Instant::now(),
+        done: 0,
+    };
+    job.step(target, 0, true)
+}
+
+/// The name of a job is short, so a hash tells apart the streams whose names begin alike.
+fn activation_prefix(stream: &str) -> String {
+    let start = &stream[..stream.floor_char_boundary(100)];
+    format!("{start} #{}@", hex::encode(&Sha256::digest(stream)[..4]))
+}
+
+fn now_ms() -> u128 {
+    std::time::UNIX_EPOCH
+        .elapsed()
+        .unwrap_or_default()
+        .as_millis()
 }

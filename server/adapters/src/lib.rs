@@ -4,6 +4,8 @@
 //! Singer tap. Both write through a [`Target`], so they work alike on a data directory and at a server, with the rights of its user.
 
 mod adapter;
+mod deletion;
+mod fields;
 mod files;
 mod job;
 mod mapping;
@@ -11,6 +13,7 @@ pub mod report;
 mod run;
 mod scaffold;
 mod singer;
+mod survey;
 mod tap;
 mod writer;
 
@@ -22,9 +25,10 @@ use retrograph_graph::value::Map;
 use retrograph_ingest::Reject;
 
 pub use self::adapter::{Adapter, Expectation, Licence};
+pub use self::deletion::DeletionsMax;
 pub use self::run::run;
-pub use self::scaffold::scaffold;
-pub use self::singer::singer;
+pub use self::scaffold::{Sample, scaffold};
+pub use self::singer::{SingerOptions, singer};
 pub use self::tap::Tap;
 pub use self::writer::{Options, Tally};
 
@@ -93,6 +97,20 @@ pub enum AdapterError {
     /// There are more rejects than are allowed; this is the last.
     #[error("too many rejects; the last is {}: {}", .0.place, .0.reason)]
     Rejects(Reject),
+    /// An input lacks more of a stream's records than a run may delete.
+    #[error(
+        "the input lacks {missing} of the {listed} records of the stream `{stream}`, and a run deletes at most {allowed}; nothing was deleted"
+    )]
+    Deletions {
+        /// The stream.
+        stream: String,
+        /// How many records would be deleted.
+        missing: usize,
+        /// How many records the stream has in the graph.
+        listed: usize,
+        /// How many may be deleted.
+        allowed: usize,
+    },
     /// The observer has ended the run.
     #[error("the run was stopped")]
     Stopped,

@@ -6,40 +6,61 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_graph::value::Value;
-use retrograph_ingest::parse_text;
+use retrograph_ingest::Encoding;
 use retrograph_ingest::records::{Record, flatten};
 
 use crate::adapter::MANIFEST;
+use crate::fields::FieldType;
 use crate::files::Records;
-use crate::mapping::{constraint, pattern, quoted};
+use crate::mapping::{constraint, is_of_stream, mirror, pattern, quoted};
 use crate::{AdapterError, of_file};
 
 /// The largest sample, which is held in memory and copied as a fixture.
 const SAMPLE_BYTES_MAX: usize = 32 << 20;
 
-/// The values of each field that are not null, as texts.
-type Fields = BTreeMap<Arc<str>, Vec<String>>;
+/// The last words of names of identifiers.
+const ID_WORDS: [&str; 10] = [
+    "id", "uid", "uuid", "guid", "key", "code", "number", "num", "no", "nr",
+];
 
-/// Makes the folder of an adapter, and returns the field that it takes for the key.
+/// After these words, such a name describes a record and does not identify it.
+const ATTRIBUTE_WORDS: [&str; 8] = [
+    "zip", "post", "postal", "phone", "house", "country", "currency", "status",
+];
+
+/// A file of some records, and what the user says about them.
+pub struct Sample<'s> {
+    /// The file.
+    pub path: &'s Path,
+    /// Its encoding, unless that is UTF-8.
+    pub encoding: Option<Encoding>,
+    /// The label of the records' nodes. By default it follows from the name of the file.
+    pub label: Option<&'s str>,
+    /// The fields that identify a record. If there are none, a field that is named like an identifier is chosen.
+    pub key: &'s [String],
+}
+
+/// The values of each field, by the number of their record. A record that lacks the field has no entry.
+type Columns = BTreeMap<Arc<str>, BTreeMap<usize, Value>>;
+
+/// Makes the folder of an adapter, and returns the fields of its key.
 ///
 /// # Errors
 /// The folder has an adapter already, or the sample is unreadable, too large or has no field that identifies its records.
-pub fn scaffold(
-    folder: &Path,
-    sample: &Path,
-    label: Option<&str>,
-    key: Option<&str>,
-) -> Result<String, AdapterError> {
-    let (fields, count) = read(sample)?;
-    let key = match key {
-        Some(key) => fields.keys().find(|name| ***name == *key),
-        None => guess_key(&fields, count),
+pub fn scaffold(folder: &Path, given: &Sample<'_>) -> Result<Vec<String>, AdapterError> {
+    let (sample, label) = (given.path, given.label);
+    let (columns, count) = read(given)?;
+    let key = match given.key {
+        [] => guess_key(&columns, count).map(|name| vec![name.to_string()]),
+        key => key
+            .iter()
+            .all(|name| columns.contains_key(name.as_str()))
+            .then(|| key.to_vec()),
     };
-    let names = || Vec::from_iter(fields.keys().take(30).map(|name| &**name)).join(", ");
     let key = key.ok_or_else(|| {
         AdapterError::Invalid(format!(
-            "name the field that identifies a record with --key; the sample has {}",
-            names()
+            "name the field that identifies a record with --key, or several fields as in --key a,b; the sample has {}",
+            Vec::from_iter(columns.keys().take(30).map(|name| &**name)).join(", ")
         ))
     })?;
     let name_of = |path: &Path| {
@@ -58,24 +79,44 @@ pub fn scaffold(
     let name = name_of(&std::path::absolute(folder).map_err(of_file(folder))?);
     let text = |text: &str| toml::Value::from(text).to_string();
     let query = format!("MATCH (n:{}) RETURN count(n) AS nodes", quoted(&label));
-    let nodes = HashSet::<&String>::from_iter(&fields[key]).len();
+    let key_at = |record| {
+        Vec::from_iter(
+            key.iter()
+                .map(|name| columns[name.as_str()].get(&record).map(Value::to_string)),
+        )
+    };
+    let nodes = HashSet::<_>::from_iter((0..count).map(key_at)).len();
+    let references = references(&columns, &key);
+    let mut settings = String::from_iter(
+        given
+            .encoding
+            .map(|it| format!("encoding = {}\n", text(it.name()))),
+    );
+    settings += "# A value that its type would change is a reject. A run stops if a field is missing, unless its type ends with `?`.\n";
+    for (name, values) in &columns {
+        let is_converted = !key.iter().any(|it| *it == **name) && !references.contains(&name);
+        let field_type = if is_converted {
+            type_of(values)
+        } else {
+            FieldType::Any
+        };
+        let mark = if values.len() < count { "?" } else { "" };
+        settings += &format!("{} = \"{}{mark}\"\n", field_key(name), field_type.name());
+    }
     let manifest = format!(
         "name = {}\nsetup = \"setup.cypher\"\n\n# `adapter test` fails until the licence is declared.\n[licence]\nspdx = \"LicenseRef-Unknown\"\nterms = \"\"\nattribution = \"\"\n\n\
          [limits]\nrecords_per_second = 20000\nthroughput_min = 100\nrejects_max = 0\n\n\
-         [[streams]]\nname = {}\nfiles = {}\nkey = [{}]\nflatten = true\nmapping = \"mapping.cypher\"\n\n[[expect]]\nquery = {}\nrows = [[{nodes}]]\n",
+         [[streams]]\nname = {}\nfiles = {}\nkey = [{}]\nflatten = true\nmapping = \"mapping.cypher\"\n{settings}\n[[expect]]\nquery = {}\nrows = [[{nodes}]]\n",
         text(&name),
         text(stream),
         text(&file),
-        text(key),
+        Vec::from_iter(key.iter().map(|name| text(name))).join(", "),
         text(&query)
     );
     let files = [
         (MANIFEST, manifest),
-        (
-            "setup.cypher",
-            constraint(&label, &[key.to_string()]) + ";\n",
-        ),
-        ("mapping.cypher", mapping(&label, key, &fields)),
+        ("setup.cypher", constraint(&label, &key) + ";\n"),
+        ("mapping.cypher", mapping(&label, &key, &references)),
     ];
     let (fixtures, fixture) = (folder.join("fixtures"), folder.join("fixtures").join(&file));
     if let Some((name, _)) = files.iter().find(|(name, _)| folder.join(name).exists()) {
@@ -93,16 +134,25 @@ pub fn scaffold(
     for (name, text) in files {
         fs::write(folder.join(name), text).map_err(of_file(&folder.join(name)))?;
     }
-    Ok(key.to_string())
+    Ok(key)
 }
 
-fn read(sample: &Path) -> Result<(Fields, usize), AdapterError> {
-    let (mut records, mut fields, mut count, mut bytes) = (
-        Records::open(sample).map_err(of_file(sample))?,
-        Fields::new(),
-        0,
-        0,
-    );
+/// The key with which a stream of a manifest declares a field.
+pub(crate) fn field_key(name: &str) -> String {
+    let is_bare = !name.is_empty()
+        && name
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || it == '_');
+    match is_bare {
+        true => format!("fields.{name}"),
+        false => format!("fields.{}", serde_json::Value::from(name)),
+    }
+}
+
+fn read(given: &Sample<'_>) -> Result<(Columns, usize), AdapterError> {
+    let sample = given.path;
+    let mut records = Records::open(sample, given.encoding).map_err(of_file(sample))?;
+    let (mut fields, mut count, mut bytes) = (Columns::new(), 0, 0);
     let invalid = |reason: String| AdapterError::Invalid(format!("{}: {reason}", sample.display()));
     while let Some(Record { line, value }) = records.read().map_err(of_file(sample))? {
         let Value::Map(record) =
@@ -118,19 +168,8 @@ fn read(sample: &Path) -> Result<(Fields, usize), AdapterError> {
                 "a sample has at most {SAMPLE_BYTES_MAX} bytes; take its first records"
             )));
         }
-        for (name, value) in flatten(&record)
-            .into_iter()
-            .filter(|(_, value)| !value.is_null())
-        {
-            // The mark keeps other values from being taken for texts that have to be converted.
-            fields
-                .entry(name)
-                .or_default()
-                .push(if let Value::String(text) = &value {
-                    text.to_string()
-                } else {
-                    format!("\0{value}")
-                });
+        for (name, value) in flatten(&record) {
+            fields.entry(name).or_default().insert(count - 1, value);
         }
     }
     match count {
@@ -139,28 +178,44 @@ fn read(sample: &Path) -> Result<(Fields, usize), AdapterError> {
     }
 }
 
-/// A field that every record has, each with another value. Names like `id` come first, and short values before long ones.
-fn guess_key(fields: &Fields, count: usize) -> Option<&Arc<str>> {
-    let is_unique = |values: &[String]| {
-        HashSet::<&String>::from_iter(values).len() == count
-            && !values.iter().any(|value| value.starts_with("\0["))
+/// The words of a name in lower case, such as `order` and `id` for `OrderID`.
+fn words(name: &str) -> Vec<String> {
+    let letters = Vec::from_iter(name.chars());
+    let runs = letters.chunk_by(|one, next| {
+        one.is_alphanumeric()
+            && next.is_alphanumeric()
+            && !(one.is_lowercase() && next.is_uppercase())
+    });
+    let words = runs.filter(|run| run[0].is_alphanumeric());
+    words
+        .map(|run| String::from_iter(run).to_lowercase())
+        .collect()
+}
+
+/// The values of a field that are not null, as texts.
+fn texts(values: &BTreeMap<usize, Value>) -> impl Iterator<Item = String> {
+    values
+        .values()
+        .filter(|value| !value.is_null())
+        .map(Value::to_string)
+}
+
+/// The field that is named like an identifier, if its values are unique. Any field can be unique in a sample by chance, so the
+/// name decides: a name such as `id`, or else the only name such as `order_id`.
+fn guess_key(columns: &Columns, count: usize) -> Option<&Arc<str>> {
+    let is_identifier = |name: &&Arc<str>| match &words(name)[..] {
+        [.., before, _] if ATTRIBUTE_WORDS.contains(&&**before) => false,
+        [.., last] => ID_WORDS.contains(&&**last),
+        [] => false,
     };
-    let rank = |name: &str| {
-        ["id", "key", "code", "number"]
-            .iter()
-            .position(|word| name.to_ascii_lowercase().ends_with(word))
-            .unwrap_or(usize::MAX)
-    };
-    let candidates = fields.iter().filter(|(_, values)| is_unique(values));
-    candidates
-        .min_by_key(|(name, values)| {
-            (
-                !name.eq_ignore_ascii_case("id"),
-                rank(name),
-                values.iter().map(String::len).sum::<usize>(),
-            )
-        })
-        .map(|(name, _)| name)
+    let named = Vec::from_iter(columns.keys().filter(is_identifier));
+    let plain = ID_WORDS
+        .iter()
+        .find_map(|word| named.iter().find(|name| words(name) == [*word]));
+    let name = *plain.or(named.first().filter(|_| named.len() == 1))?;
+    let values = &columns[name];
+    let has_lists = values.values().any(|value| matches!(value, Value::List(_)));
+    (!has_lists && HashSet::<_>::from_iter(texts(values)).len() == count).then_some(name)
 }
 
 /// `LeiRecords` for `lei-records`.
@@ -179,57 +234,66 @@ fn label_of(stream: &str) -> String {
     }
 }
 
-/// The function that gives a field of such texts its type.
-fn conversion(values: &[String]) -> Option<&'static str> {
-    let all = |test: &dyn Fn(&str) -> bool| values.iter().all(|text| test(text));
-    let is_iso = |text: &str| matches!(text.as_bytes().get(4..8), Some([b'-', _, _, b'-']));
-    if all(&|text| {
-        text.parse::<i64>()
-            .is_ok_and(|number| number.to_string() == text)
-    }) {
-        Some("toInteger")
-    } else if all(&|text| is_iso(text) && text.len() == 10 && parse_text("date", text).is_ok()) {
-        Some("date")
-    } else {
-        all(&|text| {
-            is_iso(text)
-                && text.as_bytes().get(10) == Some(&b'T')
-                && parse_text("datetime", text).is_ok()
-        })
-        .then_some("datetime")
-    }
+/// The type that all texts of a field have. Values that are no texts have a type already.
+fn type_of(values: &BTreeMap<usize, Value>) -> FieldType {
+    let has_text = values
+        .values()
+        .any(|value| matches!(value, Value::String(text) if !text.is_empty()));
+    let fits =
+        |it: &FieldType| has_text && values.values().all(|value| it.convert(value).is_some());
+    FieldType::ALL
+        .into_iter()
+        .find(fits)
+        .unwrap_or(FieldType::Any)
 }
 
-fn mapping(label: &str, key: &Arc<str>, fields: &Fields) -> String {
-    let keys = HashSet::<&String>::from_iter(&fields[key]);
-    let (mut converted, mut references) = (String::new(), String::new());
-    let node = pattern(label, &[key.to_string()]);
-    for (name, values) in fields.iter().filter(|(name, _)| *name != key) {
-        let (field, lower) = (quoted(name), name.to_ascii_lowercase());
+/// The fields whose values are all keys of other records.
+fn references<'c>(columns: &'c Columns, key: &[String]) -> Vec<&'c Arc<str>> {
+    let [key] = key else {
+        return Vec::new();
+    };
+    let own = &columns[key.as_str()];
+    let keys = HashSet::<_>::from_iter(texts(own));
+    let is_number = |value: &Value| match value {
+        Value::String(text) => text.parse::<f64>().is_ok(),
+        other => matches!(other, Value::Int(_) | Value::Float(_)),
+    };
+    let refers = |(name, values): &(&Arc<str>, &BTreeMap<usize, Value>)| {
         // Small numbers are among the keys by chance, unless the name says otherwise.
-        let may_refer = lower.ends_with("id")
-            || values
-                .iter()
-                .all(|value| value.trim_start_matches('\0').parse::<f64>().is_err());
-        if may_refer && *values != fields[key] && values.iter().all(|value| keys.contains(value)) {
-            let (kind, other) = (
-                quoted(&lower.trim_end_matches("_id").to_uppercase()),
-                format!(
-                    "(other:{} {{{}: record.{field}}})",
-                    quoted(label),
-                    quoted(key)
-                ),
-            );
-            references += &format!(
-                "\n// The values of this field are keys of other records.\nMATCH {node}-[old:{kind}]->(other)\nWHERE record.{field} IS NULL OR other.{} <> record.{field}\nDELETE old;\n\
-                 MATCH {node}\nWHERE record.{field} IS NOT NULL\nMERGE {other}\nMERGE (n)-[:{kind}]->(other);\n",
-                quoted(key)
-            );
-        } else if let Some(function) = conversion(values) {
-            converted += &format!(",\n  {field}: {function}(record.{field})");
-        }
+        let may_refer =
+            name.to_ascii_lowercase().ends_with("id") || !values.values().any(is_number);
+        may_refer
+            && texts(values).next().is_some()
+            && !texts(values).eq(texts(own))
+            && texts(values).all(|text| keys.contains(&text))
+    };
+    columns
+        .iter()
+        .filter(refers)
+        .map(|(name, _)| name)
+        .collect()
+}
+
+fn mapping(label: &str, key: &[String], references: &[&Arc<str>]) -> String {
+    let mut script = format!(
+        "// Each statement runs for each `record`. A value that has not changed is not written.\n{};\n",
+        mirror(label, key)
+    );
+    let (node, label, key) = (pattern(label, key), quoted(label), quoted(&key[0]));
+    for name in references {
+        let field = quoted(name);
+        let kind = quoted(
+            &name
+                .to_ascii_lowercase()
+                .trim_end_matches("_id")
+                .to_uppercase(),
+        );
+        script += &format!(
+            "\n// The values of this field are keys of other records.\nMATCH {node}-[old:{kind}]->(other)\nWHERE record.{field} IS NULL OR other.{key} <> record.{field}\n\
+             CALL graph.blame(old) YIELD commit\nWITH old WHERE commit IS NULL OR {}\nDELETE old;\n\
+             MATCH {node}\nWHERE record.{field} IS NOT NULL\nMERGE (other:{label} {{{key}: record.{field}}})\nMERGE (n)-[:{kind}]->(other);\n",
+            is_of_stream("commit")
+        );
     }
-    format!(
-        "// Each statement runs for each `record`. A value that has not changed is not written.\nMERGE {node}\nSET n += record {{\n  .*{converted}\n}};\n{references}"
-    )
+    script
 }

@@ -1,8 +1,9 @@
 //! A Singer target: reads the messages of a tap, and passes its state on once the records before that are committed.
 //!
-//! A stream that the tap gives a version is a whole table, and what it lacks is deleted once it has ended. Taps say
-//! `ACTIVATE_VERSION` after the records or, as those of Meltano's SDK do, before them. In the second case only the exit status
-//! of the tap tells that the table is whole. No state is passed on within a table, because the tap would then resume with a part of it.
+//! A stream with a version that no earlier run has activated is a whole table, and the rows that it lacks are deleted after the tap
+//! has succeeded. Incremental taps activate the same version in every run, and child streams activate it once for each parent, so
+//! an `ACTIVATE_VERSION` message does not end a table. No state is passed on within a table, because the tap would then resume with a
+//! part of it.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io::Write;
@@ -17,8 +18,9 @@ use retrograph_ingest::records::Record;
 
 use serde::de::IgnoredAny;
 
+use crate::job::{activate, active_version};
 use crate::mapping::{KeyHash, Mapping, constraint};
-use crate::writer::{BATCH_BYTES_MAX, Pending, Writer};
+use crate::writer::{BATCH_BYTES_MAX, Origin, Pending, Writer};
 use crate::{Adapter, AdapterError, Observer, Options, Tally, Tap, Target, of_file};
 
 const INPUT: &str = "tap";
@@ -26,29 +28,82 @@ const INPUT: &str = "tap";
 /// The longest that a record waits for others to be committed with.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
+/// What a Singer import is told, apart from how it writes.
+#[derive(Clone, Copy)]
+pub struct SingerOptions<'o> {
+    /// The adapter with mappings for some streams.
+    pub adapter: Option<&'o Adapter>,
+    /// A name that tells this tap from others whose streams have the same names.
+    pub source: Option<&'o str>,
+    /// Whether each record of a stream without a key creates a node. Otherwise such a record stops the import.
+    pub appends: bool,
+}
+
 struct Stream {
     mapping: Mapping,
+    /// The feed and the stream, under which the graph records the active version.
+    identity: String,
     /// The fields whose texts are dates or instants, with the name of their type.
     temporal: Vec<(Arc<str>, &'static str)>,
     /// Whether the tap sends only what has changed.
     is_incremental: bool,
+    /// Whether its records would be duplicated by the next run, and the user has not accepted that.
+    needs_key: bool,
+    /// The latest version that an earlier run has activated.
+    active_version: Option<i64>,
     pending: Vec<Pending>,
-    table: Option<Table>,
+    table: Table,
 }
 
-/// A whole table that has begun.
+/// What is known of a stream that may be a whole table.
 #[derive(Default)]
 struct Table {
+    /// Whether the adapter says that the stream is complete.
+    is_declared: bool,
+    /// The version of the tap's messages, if it is a new one.
+    version: Option<i64>,
     keys: HashSet<KeyHash>,
     /// Whether a record has no key, so that nothing may be deleted.
     has_gap: bool,
-    /// Whether it is known that the keys of all other records are to be deleted.
-    is_active: bool,
+    activations: u64,
+    /// Whether the latest message is an activation that follows a record.
+    ends_activated: bool,
+}
+
+impl Stream {
+    fn is_table(&self) -> bool {
+        self.table.is_declared || self.table.version.is_some()
+    }
+
+    /// Notes the version of a message.
+    fn see_version(&mut self, message: &Value) {
+        if let &Value::Int(version) = member(message, "version")
+            && !self.is_incremental
+            && Some(version) > self.active_version
+        {
+            self.table.version = self.table.version.max(Some(version));
+        }
+    }
+
+    /// Without a recorded version, the graph may have rows of this very version. Taps use the time at which a version began, in
+    /// seconds or milliseconds, so rows that were created since then are not of an older version.
+    fn begun_at_ms(&self) -> Option<i64> {
+        match self
+            .table
+            .version
+            .filter(|_| self.active_version.is_none() && !self.table.is_declared)?
+        {
+            seconds @ 1_000_000_000..10_000_000_000 => Some(seconds * 1_000 + 999),
+            milliseconds @ 1_000_000_000_000..10_000_000_000_000 => Some(milliseconds),
+            _ => None,
+        }
+    }
 }
 
 struct Feed<'f> {
     writer: Writer<'f>,
-    adapter: Option<&'f Adapter>,
+    singer: SingerOptions<'f>,
+    name: String,
     file: Arc<str>,
     /// In the order of their first schema, in which they are written too.
     streams: Vec<Stream>,
@@ -70,24 +125,31 @@ struct Feed<'f> {
 pub fn singer(
     mut tap: Tap,
     states: &mut dyn Write,
-    adapter: Option<&Adapter>,
+    singer: SingerOptions<'_>,
     options: Options,
     target: &mut dyn Target,
     observer: &mut dyn Observer,
 ) -> Result<Tally, AdapterError> {
-    match adapter {
-        Some(adapter) => target.describe(
-            &format!("adapter {}: Singer", adapter.name),
-            Some(&adapter.licence.recorded()),
-        ),
-        None => target.describe("Singer", None),
-    }
-    let mut writer = Writer::new(target, observer, options)?;
+    let adapter = singer.adapter;
+    let mut origin = adapter.map_or_else(
+        || Origin {
+            feed: "Singer".to_owned(),
+            licence: "licence: not declared".to_owned(),
+        },
+        Adapter::origin,
+    );
+    origin
+        .feed
+        .extend(singer.source.map(|source| format!(" ({source})")));
+    let name = origin.feed.clone();
+    let mut writer = Writer::new(target, observer, options, origin)?;
+    writer.input = adapter.map(|_| "Singer".to_owned());
     writer.set_up(adapter.map_or("", |adapter| &adapter.setup))?;
 
     let mut feed = Feed {
         writer,
-        adapter,
+        singer,
+        name,
         file: INPUT.into(),
         streams: Vec::new(),
         places: BTreeMap::new(),
@@ -171,11 +233,11 @@ impl Feed<'_> {
                 whole(),
             )?,
             ("STATE", _) => self.state = state_of(text),
-            ("ACTIVATE_VERSION", Some(place)) if !self.streams[place].is_incremental => {
-                match &mut self.streams[place].table {
-                    Some(table) if !table.keys.is_empty() => self.end_table(place)?,
-                    table => table.get_or_insert_default().is_active = true,
-                }
+            ("ACTIVATE_VERSION", Some(place)) => {
+                let stream = &mut self.streams[place];
+                stream.see_version(&message);
+                stream.table.activations += 1;
+                stream.table.ends_activated = !stream.table.keys.is_empty();
             }
             ("BATCH", _) => {
                 return Err(AdapterError::Invalid(format!(
@@ -198,15 +260,10 @@ impl Feed<'_> {
         let mut temporal = Vec::new();
         if let Value::Map(fields) = member(member(message, "schema"), "properties") {
             for (field, schema) in fields.iter() {
-                let formats = [("date-time", "datetime"), ("date", "date")].into_iter();
-                temporal.extend(
-                    formats
-                        .filter(|(format, _)| *format == text_of(member(schema, "format")))
-                        .map(|(_, kind)| (Arc::clone(field), kind)),
-                );
+                temporal.extend(temporal_type(schema).map(|kind| (Arc::clone(field), kind)));
             }
         }
-        let own = self.adapter.and_then(|adapter| {
+        let own = self.singer.adapter.and_then(|adapter| {
             adapter
                 .streams
                 .iter()
@@ -232,17 +289,23 @@ impl Feed<'_> {
         self.writer.check(&mapping)?;
         let is_incremental =
             mapping.listing.is_none() || !names(member(message, "bookmark_properties")).is_empty();
-        let table = own
-            .is_some_and(|stream| stream.is_complete && !is_incremental)
-            .then(|| Table {
-                is_active: true,
-                ..Table::default()
-            });
+        let table = Table {
+            is_declared: own.is_some_and(|stream| stream.is_complete && !is_incremental),
+            ..Table::default()
+        };
+        let identity = format!("{}: {name}", self.name);
+        let active_version = match is_incremental {
+            true => None,
+            false => active_version(self.writer.target, &identity)?,
+        };
         self.places.insert(name.into(), self.streams.len());
         self.streams.push(Stream {
             mapping,
+            identity,
             temporal,
             is_incremental,
+            needs_key: own.is_none() && key.is_empty() && !self.singer.appends,
+            active_version,
             pending: Vec::new(),
             table,
         });
@@ -257,26 +320,31 @@ impl Feed<'_> {
         text: &[u8],
     ) -> Result<(), AdapterError> {
         let (stream, mut record) = (&mut self.streams[place], member(message, "record").clone());
+        if stream.needs_key {
+            return Err(AdapterError::Invalid(format!(
+                "the stream `{}` has no `key_properties`, so a repeated delivery would duplicate its records; \
+                 give it a key in the tap or in an adapter, or use --append to create a node for every record",
+                stream.mapping.stream
+            )));
+        }
         let is_deletion = !member(&record, "_sdc_deleted_at").is_null();
         if let Value::Map(fields) = &mut record {
-            clean(Arc::make_mut(fields), &stream.temporal);
+            clean(Arc::make_mut(fields), stream);
         }
-        if !stream.is_incremental && !member(message, "version").is_null() {
-            stream.table.get_or_insert_default();
+        stream.see_version(message);
+        stream.table.ends_activated = false;
+        // An activation may still follow records that have no version.
+        if !stream.is_incremental {
+            match stream.mapping.key_of(&record) {
+                Some(key) => _ = stream.table.keys.insert(key),
+                None => stream.table.has_gap = true,
+            }
         }
         let fields = self
             .writer
             .admit(&stream.mapping, (&self.file, line), Ok(record), || {
                 String::from_utf8_lossy(text.trim_ascii()).into_owned()
             })?;
-        if let Some(table) = &mut stream.table {
-            table.has_gap |= fields.is_none();
-            table.keys.extend(
-                fields
-                    .as_ref()
-                    .map(|fields| stream.mapping.key_hash(fields)),
-            );
-        }
         stream.pending.extend(fields.map(|fields| Pending {
             file: Arc::clone(&self.file),
             line,
@@ -301,7 +369,7 @@ impl Feed<'_> {
 
     fn flush(&mut self) -> Result<(), AdapterError> {
         self.commit()?;
-        let may_pass = self.streams.iter().all(|stream| stream.table.is_none());
+        let may_pass = !self.streams.iter().any(Stream::is_table);
         match self.state.take_if(|_| may_pass) {
             Some(state) => writeln!(self.states, "{state}")
                 .and_then(|()| self.states.flush())
@@ -310,36 +378,71 @@ impl Feed<'_> {
         }
     }
 
-    fn end_table(&mut self, place: usize) -> Result<(), AdapterError> {
-        self.commit()?;
-        let stream = &mut self.streams[place];
-        match stream.table.take() {
-            Some(table) if table.has_gap || self.has_gap => self.writer.tally.with_gaps += 1,
-            Some(table) => self.writer.delete_others(&stream.mapping, &table.keys)?,
-            None => {}
-        }
-        Ok(())
-    }
-
+    /// Deletes what the whole tables lack, once it is known that they are whole, and passes on the last state.
     fn finish(mut self, tap: &mut Tap) -> Result<Tally, AdapterError> {
         self.flush()?;
-        let is_whole = tap.finish().map_err(of_file(Path::new(INPUT)))?;
-        for place in 0..self.streams.len() {
-            match &self.streams[place].table {
-                Some(table) if is_whole && table.is_active => self.end_table(place)?,
-                Some(_) if is_whole => self.streams[place].table = None,
-                Some(_) => self.writer.tally.uncertain_ends += 1,
-                None => {}
+        let has_succeeded = tap.finish().map_err(of_file(Path::new(INPUT)))?;
+        let (writer, mut ended) = (&mut self.writer, Vec::new());
+        for stream in self.streams.iter_mut().filter(|stream| stream.is_table()) {
+            let table = &stream.table;
+            if !has_succeeded && !table.ends_activated {
+                writer.tally.uncertain_ends += 1;
+                continue;
+            }
+            let mut missing = None;
+            if table.has_gap || self.has_gap {
+                writer.tally.with_gaps += 1;
+            } else if table.is_declared || table.activations > 0 {
+                let found =
+                    writer.find_missing(&stream.mapping, &table.keys, stream.begun_at_ms())?;
+                // A child stream that is cut off after the activation for its next parent looks complete.
+                if !has_succeeded && table.activations > 1 && !found.own.is_empty() {
+                    writer.tally.uncertain_ends += 1;
+                    continue;
+                }
+                writer.check_share(&stream.mapping, &found)?;
+                missing = Some(found);
+            }
+            ended.push((stream, missing));
+        }
+        for (stream, missing) in ended {
+            if let Some(missing) = missing {
+                writer.delete(&stream.mapping, &missing)?;
+            }
+            if let Some(version) = std::mem::take(&mut stream.table).version {
+                activate(
+                    writer.target,
+                    &stream.identity,
+                    version,
+                    writer.tally.last_version,
+                )?;
             }
         }
         self.flush().map(|()| self.writer.tally)
     }
 }
 
+/// The type of a field whose schema, or one of its alternatives, has the format of a date or an instant.
+fn temporal_type(schema: &Value) -> Option<&'static str> {
+    match (
+        text_of(member(schema, "format")),
+        member(schema, "anyOf"),
+        member(schema, "oneOf"),
+    ) {
+        ("date-time", ..) => Some("datetime"),
+        ("date", ..) => Some("date"),
+        (_, Value::List(alternatives), _) | (_, _, Value::List(alternatives)) => {
+            alternatives.iter().find_map(temporal_type)
+        }
+        _ => None,
+    }
+}
+
 /// Removes the fields that differ with each extraction, and gives dates their type. A text that is no date stays a text.
-fn clean(fields: &mut Map, temporal: &[(Arc<str>, &'static str)]) {
-    fields.retain(|name, _| !name.starts_with("_sdc_"));
-    for (name, kind) in temporal {
+fn clean(fields: &mut Map, stream: &Stream) {
+    let is_key = |name: &str| stream.mapping.key.iter().any(|field| field == name);
+    fields.retain(|name, _| !name.starts_with("_sdc_") || is_key(name));
+    for (name, kind) in &stream.temporal {
         if let Some(field) = fields.get_mut(name)
             && let Value::String(text) = field
             && let Ok(typed) = parse_text(kind, text)

@@ -1,6 +1,5 @@
 //! Commits batches of records, at the allowed rate, and finds the records of a batch that do not fit.
 
-use std::collections::HashSet;
 use std::num::NonZeroU64;
 use std::path::Path;
 use std::sync::Arc;
@@ -9,10 +8,11 @@ use std::time::{Duration, Instant};
 use retrograph_cypher::split_statements;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::value::{Map, Value};
-use retrograph_ingest::{Place, Reject, json, records};
+use retrograph_ingest::{Place, Reject, json};
 
-use crate::mapping::{KeyHash, Mapping};
-use crate::{AdapterError, Observer, Refusal, Target, of_file};
+use crate::deletion::{DeletionsMax, Missing};
+use crate::mapping::{Mapping, STREAM_MARK};
+use crate::{AdapterError, Answer, Observer, Refusal, Target, fields, of_file};
 
 /// A batch ends when the text of its records has so many bytes.
 pub(crate) const BATCH_BYTES_MAX: usize = 2 << 20;
@@ -26,10 +26,22 @@ pub struct Options {
     pub records_per_second: Option<NonZeroU64>,
     /// How many rejects are passed over.
     pub rejects_max: u64,
+    /// How many records are deleted because an input lacks them.
+    pub deletions_max: DeletionsMax,
+    /// Whether records are deleted even if other sources have created them.
+    pub adopts: bool,
+}
+
+/// What the commits of a run record, by which later runs recognise them.
+pub(crate) struct Origin {
+    /// The start of each source, such as `adapter ror`.
+    pub feed: String,
+    /// The start of each activity.
+    pub licence: String,
 }
 
 /// What a run has done.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Tally {
     /// The records that were read and written or rejected.
     pub records: u64,
@@ -37,6 +49,12 @@ pub struct Tally {
     pub resumed: u64,
     /// The records that were deleted, because the input says so or lacks them.
     pub deleted: u64,
+    /// The records that were not deleted, because the stream has not written them.
+    pub foreign: u64,
+    /// The keys that several records of a delivery have.
+    pub repeated_keys: u64,
+    /// The file and line of the first record that repeats a key.
+    pub first_repeat: Option<String>,
     /// The records that do not fit.
     pub rejects: u64,
     /// The complete streams of which nothing was deleted, because a reject has no key.
@@ -50,6 +68,7 @@ pub struct Tally {
 }
 
 /// A record on its way to the graph.
+#[derive(Clone)]
 pub(crate) struct Pending {
     pub file: Arc<str>,
     pub line: u64,
@@ -61,7 +80,10 @@ pub(crate) struct Writer<'w> {
     pub target: &'w mut dyn Target,
     pub observer: &'w mut dyn Observer,
     pub tally: Tally,
-    options: Options,
+    pub options: Options,
+    origin: Origin,
+    /// The file that is being read, or what stands in its place in the source of commits.
+    pub input: Option<String>,
     /// Before this instant, the rate allows no more records.
     free_at: Instant,
 }
@@ -93,7 +115,9 @@ impl<'w> Writer<'w> {
         target: &'w mut dyn Target,
         observer: &'w mut dyn Observer,
         options: Options,
+        origin: Origin,
     ) -> Result<Self, AdapterError> {
+        target.describe(&origin.feed, Some(&origin.licence));
         let version = target.run("query", "RETURN 1", Map::new())?.version;
         let tally = Tally {
             first_version: version,
@@ -105,6 +129,8 @@ impl<'w> Writer<'w> {
             observer,
             tally,
             options,
+            origin,
+            input: None,
             free_at: Instant::now(),
         })
     }
@@ -130,6 +156,7 @@ impl<'w> Writer<'w> {
         for statement in [&mapping.upsert].into_iter().chain(&mapping.deletion) {
             self.apply(mapping, statement, &[])?;
         }
+
         Ok(())
     }
 
@@ -143,14 +170,13 @@ impl<'w> Writer<'w> {
     ) -> Result<Option<Arc<Map>>, AdapterError> {
         let reason = match value {
             Ok(Value::Map(fields)) => {
-                let fields = if mapping.flattens {
-                    Arc::new(records::flatten(&fields))
-                } else {
-                    fields
-                };
+                let mut fields = mapping.shaped(fields);
                 match mapping.missing_key(&fields) {
-                    None => return Ok(Some(fields)),
                     Some(field) => format!("the key `{field}` has no value"),
+                    None => match fields::convert(&mapping.fields, &mut fields) {
+                        Ok(()) => return Ok(Some(fields)),
+                        Err(reason) => reason,
+                    },
                 }
             }
             Ok(_) => "a record must be a JSON object".to_owned(),
@@ -194,53 +220,23 @@ impl<'w> Writer<'w> {
     pub fn write(&mut self, mapping: &Mapping, records: &[Pending]) -> Result<(), AdapterError> {
         for alike in records.chunk_by(|one, other| one.is_deletion == other.is_deletion) {
             self.pace(alike.len());
-            self.bisect(mapping, alike)?;
+            if alike[0].is_deletion {
+                let (own, foreign) = self.own_among(mapping, alike, None)?;
+                self.tally.foreign += foreign as u64;
+                self.bisect(mapping, &own)?;
+            } else {
+                self.bisect(mapping, alike)?;
+            }
             self.tally.records += alike.len() as u64;
             self.observer.committed(&self.tally)?;
         }
         Ok(())
     }
 
-    /// Deletes the records that the graph has and the input has not.
-    pub fn delete_others(
-        &mut self,
-        mapping: &Mapping,
-        present: &HashSet<KeyHash>,
-    ) -> Result<(), AdapterError> {
-        let Some(listing) = &mapping.listing else {
-            return Ok(());
-        };
-        let wrong = |reason: String| {
-            AdapterError::Invalid(format!(
-                "the listing of the stream `{}` {reason}",
-                mapping.stream
-            ))
-        };
-        let (mut gone, file) = (Vec::new(), Arc::<str>::from("listing"));
-        for row in self.target.run("listing", listing, Map::new())?.rows {
-            let field = |name: &String| {
-                let value = row
-                    .get(name)
-                    .ok_or_else(|| wrong(format!("has no column `{name}`")))?;
-                Ok((name.as_str().into(), json::read(value).map_err(wrong)?))
-            };
-            let fields: Map = mapping
-                .key
-                .iter()
-                .map(field)
-                .collect::<Result<_, AdapterError>>()?;
-            if mapping.missing_key(&fields).is_none()
-                && !present.contains(&mapping.key_hash(&fields))
-            {
-                gone.push(Pending {
-                    file: Arc::clone(&file),
-                    line: 0,
-                    fields: Arc::new(fields),
-                    is_deletion: true,
-                });
-            }
-        }
-        for batch in gone.chunks(self.batch()) {
+    /// Deletes the stream's own records that an input lacks.
+    pub fn delete(&mut self, mapping: &Mapping, missing: &Missing) -> Result<(), AdapterError> {
+        self.tally.foreign += missing.foreign as u64;
+        for batch in missing.own.chunks(self.batch()) {
             self.pace(batch.len());
             self.bisect(mapping, batch)?;
             self.observer.committed(&self.tally)?;
@@ -260,7 +256,9 @@ impl<'w> Writer<'w> {
 
     /// Writes records of one kind. If some do not fit, each half is tried by itself.
     fn bisect(&mut self, mapping: &Mapping, records: &[Pending]) -> Result<(), AdapterError> {
-        let is_deletion = records.first().is_some_and(|first| first.is_deletion);
+        let Some(&Pending { is_deletion, .. }) = records.first() else {
+            return Ok(());
+        };
         let applied = match (is_deletion, &mapping.deletion) {
             (false, _) => self.apply(mapping, &mapping.upsert, records),
             (true, Some(deletion)) => self.apply(mapping, deletion, records),
@@ -293,20 +291,34 @@ impl<'w> Writer<'w> {
         statement: &str,
         records: &[Pending],
     ) -> Result<(), Refusal> {
-        let records = Value::List(
-            records
-                .iter()
-                .map(|record| Value::Map(Arc::clone(&record.fields)))
-                .collect(),
-        );
-        self.tally.last_version = self
-            .target
-            .run(
-                &mapping.stream,
-                statement,
-                Map::from([("records".into(), records)]),
-            )?
-            .version;
+        self.tally.last_version = self.query(mapping, statement, records)?.version;
         Ok(())
+    }
+
+    /// Runs a statement of a stream on some records.
+    pub fn query(
+        &mut self,
+        mapping: &Mapping,
+        statement: &str,
+        records: &[Pending],
+    ) -> Result<Answer, Refusal> {
+        let Origin { feed, licence } = &self.origin;
+        let source = self
+            .input
+            .as_ref()
+            .map_or_else(|| feed.clone(), |input| format!("{feed}: {input}"));
+        self.target.describe(
+            &source,
+            Some(&format!("{licence}{STREAM_MARK}{}", mapping.stream)),
+        );
+        let records = records
+            .iter()
+            .map(|record| Value::Map(Arc::clone(&record.fields)));
+        let parameters = Map::from([
+            ("records".into(), Value::List(records.collect())),
+            ("source".into(), Value::string(format!("{feed}:"))),
+            ("stream".into(), mapping.stream.as_str().into()),
+        ]);
+        self.target.run(&mapping.stream, statement, parameters)
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 
-use super::ServerArguments;
+use super::{EncodingArguments, ServerArguments};
 
 /// `retrograph adapter …`
 #[derive(Debug, Subcommand)]
@@ -22,9 +22,11 @@ pub enum AdapterAction {
         /// The label of their nodes [default: from the name of the sample]
         #[arg(long, value_name = "LABEL")]
         label: Option<String>,
-        /// The field that identifies a record [default: guessed]
-        #[arg(long, value_name = "FIELD")]
-        key: Option<String>,
+        /// The fields that identify a record [default: a field that is named like an identifier]
+        #[arg(long, value_name = "FIELD,FIELD…", value_delimiter = ',')]
+        key: Vec<String>,
+        #[command(flatten)]
+        text: EncodingArguments,
     },
     /// Write what has changed in an input to a graph; the same command resumes a run that was stopped
     #[command(
@@ -36,6 +38,8 @@ pub enum AdapterAction {
         /// The folder of the input, or the file of the only stream [default: the adapter's fixtures]
         #[arg(long, value_name = "INPUT")]
         from: Option<PathBuf>,
+        #[command(flatten)]
+        text: EncodingArguments,
         /// Print a line after so many commits, and wait to be killed; `adapter test` does that
         #[arg(long, value_name = "COMMITS", hide = true)]
         halt_after: Option<u64>,
@@ -65,6 +69,12 @@ pub struct FeedArguments {
     /// Never stop because of rejects
     #[arg(long)]
     pub skip_rejects: bool,
+    /// Stop before deleting more records that the input lacks: a count, or a share such as 25% [default: what the adapter says, else 10%]
+    #[arg(long, value_name = "LIMIT")]
+    pub deletions_max: Option<retrograph_adapters::DeletionsMax>,
+    /// Delete missing records even if other sources have created them
+    #[arg(long)]
+    pub adopt: bool,
     /// Who writes, as recorded with each commit [default: the user of the system]
     #[arg(long, value_name = "NAME")]
     pub actor: Option<String>,
@@ -81,6 +91,12 @@ pub struct SingerArguments {
     /// An adapter with mappings for the streams [default: each record is a node, with its stream as the label]
     #[arg(long, value_name = "FOLDER")]
     pub adapter: Option<PathBuf>,
+    /// A name for this tap, if another tap feeds streams of the same names into the graph
+    #[arg(long, value_name = "NAME")]
+    pub source: Option<String>,
+    /// Create a node for every record of a stream without a key
+    #[arg(long)]
+    pub append: bool,
     /// The command of the tap, whose exit status tells that its tables are whole [default: read standard input]
     #[arg(last = true, value_name = "TAP")]
     pub tap: Vec<std::ffi::OsString>,

@@ -188,7 +188,7 @@ impl Contract<'_> {
         let (mut first, mut loaded) = (self.graph("first")?, None);
         checks.add("the fixtures load", || {
             let (began, tally) = (Instant::now(), self.load(&mut first, BATCH)?);
-            loaded = Some((tally, began.elapsed(), self.content(&mut first)?));
+            loaded = Some((tally.clone(), began.elapsed(), self.content(&mut first)?));
             let has_written = loaded
                 .as_ref()
                 .is_some_and(|(.., content)| !content.is_empty());
@@ -280,6 +280,8 @@ impl Contract<'_> {
             batch,
             records_per_second: None,
             rejects_max: self.adapter.rejects_max,
+            deletions_max: self.adapter.deletions_max,
+            adopts: false,
         };
         retrograph_adapters::run(
             self.adapter,
@@ -358,6 +360,8 @@ impl Contract<'_> {
             batch: BATCH,
             records_per_second: Some(limit),
             rejects_max: u64::MAX,
+            deletions_max: self.adapter.deletions_max,
+            adopts: false,
         };
         let (mut target, mut meter) = (self.graph("paced")?, Meter::new(RATE_TIME));
         match retrograph_adapters::run(self.adapter, self.input, options, &mut target, &mut meter) {

@@ -9,7 +9,9 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use retrograph_adapters::{Adapter, AdapterError, Observer, Options, Tally, Tap, scaffold};
+use retrograph_adapters::{
+    Adapter, AdapterError, Observer, Options, Sample, SingerOptions, Tally, Tap, scaffold,
+};
 use retrograph_ingest::Reject;
 
 use self::target::GraphTarget;
@@ -31,8 +33,15 @@ pub fn run(
             from,
             label,
             key,
+            text,
         } => {
-            let key = scaffold(folder, from, label.as_deref(), key.as_deref())?;
+            let sample = Sample {
+                path: from,
+                encoding: text.encoding,
+                label: label.as_deref(),
+                key,
+            };
+            let key = scaffold(folder, &sample)?.join("`, `");
             let folder = folder.display();
             terminal::remark(&format!(
                 "made {folder} with the key `{key}`; declare the licence in adapter.toml, edit mapping.cypher, and run `retrograph adapter test {folder}`"
@@ -42,10 +51,14 @@ pub fn run(
         AdapterAction::Run {
             folder,
             from,
+            text,
             halt_after,
             feed,
         } => {
-            let adapter = Adapter::read(folder)?;
+            let mut adapter = Adapter::read(folder)?;
+            if let Some(encoding) = text.encoding {
+                adapter.set_encoding(encoding);
+            }
             let input = from.as_deref().unwrap_or(&adapter.fixtures);
             feed_graph(
                 &reachable(&feed.server),
@@ -80,7 +93,11 @@ pub fn singer(place: &Place, arguments: &SingerArguments) -> Result<(), Failure>
                 }
                 .map_err(|error| AdapterError::Invalid(format!("cannot start the tap: {error}")))?,
                 &mut io::stdout(),
-                adapter.as_ref(),
+                SingerOptions {
+                    adapter: adapter.as_ref(),
+                    source: arguments.source.as_deref(),
+                    appends: arguments.append,
+                },
                 options,
                 target,
                 watcher,
@@ -109,6 +126,11 @@ fn feed_graph(
         } else {
             rejects_max
         },
+        deletions_max: arguments
+            .deletions_max
+            .or(adapter.map(|adapter| adapter.deletions_max))
+            .unwrap_or_default(),
+        adopts: arguments.adopt,
     };
     let mut target = GraphTarget::open(place, &arguments.graph, &arguments.actor)?;
     let mut watcher = Watcher {
@@ -138,6 +160,9 @@ fn failure(error: AdapterError, rejects: &Path) -> Failure {
                 rejects.display()
             ),
         ),
+        AdapterError::Deletions { missing, .. } => Failure::new(format!(
+            "{error}. Check that the input is whole. If it is, run again with --deletions-max {missing}, or set limits.deletions_max in an adapter"
+        )),
         error => error.into(),
     }
 }
@@ -177,6 +202,18 @@ fn tell(tally: &Tally, rejects: &Path) {
         false => format!("version {}", tally.last_version),
     });
     terminal::remark(&parts.join(", "));
+    if let Some(place) = &tally.first_repeat {
+        terminal::complain(&format!(
+            "warning: several records have the same key ({}, first at {place}); they were applied in their order, so the last one decides",
+            terminal::count(tally.repeated_keys, "key")
+        ));
+    }
+    if tally.foreign > 0 {
+        terminal::complain(&format!(
+            "warning: kept {} that the input lacks or deletes, because this stream is not known to have created them; --adopt deletes such records",
+            terminal::count(tally.foreign, "record")
+        ));
+    }
     if tally.with_gaps > 0 {
         terminal::complain(&format!(
             "warning: nothing was deleted from {}, because a reject has no key",
