@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use retrograph_objects::ObjectError;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{BackupError, Result};
@@ -72,6 +73,8 @@ pub(crate) struct Uploader<'a> {
     pub job: &'a Job,
     /// The chunks that can be used again, by their hashes.
     known: Mutex<HashMap<String, Chunk>>,
+    /// The chunks that were listed, and have not been tried yet.
+    listed: Mutex<HashMap<String, Chunk>>,
     uploaded: AtomicU64,
 }
 
@@ -102,7 +105,8 @@ impl<'a> Uploader<'a> {
         Ok(Self {
             repository,
             job,
-            known: Mutex::new(known),
+            known: Mutex::default(),
+            listed: Mutex::new(known),
             uploaded: AtomicU64::new(0),
         })
     }
@@ -148,15 +152,27 @@ impl<'a> Uploader<'a> {
         chunks.iter().map(reuse).collect()
     }
 
+    /// A listed chunk is tried first, because a lifecycle rule may have moved it to where a restore cannot read it.
     fn reuse(&self, hash: &str) -> Result<Option<Chunk>> {
-        let mut known = self.known.lock().get(hash).cloned();
-        if let Some(chunk) = known
-            .as_mut()
-            .filter(|chunk| self.repository.is_versioned && chunk.version.is_none())
-        {
-            chunk.version = self.repository.objects.version(&chunk.object)?;
+        if let Some(known) = self.known.lock().get(hash) {
+            return Ok(Some(known.clone()));
         }
-        Ok(known)
+        let Some(mut chunk) = self.listed.lock().get(hash).cloned() else {
+            return Ok(None);
+        };
+        let objects = &self.repository.objects;
+        match objects.get_range(&chunk.object, 0..1, chunk.bytes) {
+            Ok(Some(_)) => {}
+            Ok(None) | Err(ObjectError::Archived { .. } | ObjectError::OtherSize { .. }) => {
+                return Ok(None);
+            }
+            Err(error) => return Err(error.into()),
+        }
+        if self.repository.is_versioned {
+            chunk.version = objects.version(&chunk.object)?;
+        }
+        self.known.lock().insert(hash.to_owned(), chunk.clone());
+        Ok(Some(chunk))
     }
 
     fn store(&self, content: &[u8]) -> Result<Chunk> {

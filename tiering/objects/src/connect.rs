@@ -9,7 +9,7 @@ use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, RetryConfig};
+use object_store::{ClientOptions, ObjectStore, RetryConfig};
 use url::Url;
 
 use crate::error::describe;
@@ -91,6 +91,11 @@ fn no_retries() -> RetryConfig {
     }
 }
 
+/// The library's timeout covers a whole transfer, however large, so [`Objects`](crate::Objects) sets its own.
+fn no_timeout() -> ClientOptions {
+    ClientOptions::new().with_timeout_disabled()
+}
+
 fn is_plain(endpoint: Option<String>) -> bool {
     endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"))
 }
@@ -98,7 +103,9 @@ fn is_plain(endpoint: Option<String>) -> bool {
 fn s3(bucket: &str, credentials: &Credentials) -> Built {
     use AmazonS3ConfigKey as Key;
     // Buckets with Object Lock refuse uploads without a checksum.
-    let builder = AmazonS3Builder::new().with_checksum_algorithm(Checksum::SHA256);
+    let builder = AmazonS3Builder::new()
+        .with_client_options(no_timeout())
+        .with_checksum_algorithm(Checksum::SHA256);
     let builder = credentials
         .of("AWS_")
         .fold(builder, |builder, (key, value)| {
@@ -124,9 +131,10 @@ fn azure(container: &str, credentials: &Credentials) -> Built {
     let variables = credentials
         .of("AZURE_")
         .filter(|(key, _)| credentials.allows_metadata_service || *key != Key::CredentialType);
-    let builder = variables.fold(MicrosoftAzureBuilder::new(), |builder, (key, value)| {
-        builder.with_config(key, value)
-    });
+    let builder = variables.fold(
+        MicrosoftAzureBuilder::new().with_client_options(no_timeout()),
+        |builder, (key, value)| builder.with_config(key, value),
+    );
     let has = |key| builder.get_config_value(&key).is_some();
     let is_application = has(Key::ClientId)
         && has(Key::AuthorityId)
@@ -144,11 +152,10 @@ fn azure(container: &str, credentials: &Credentials) -> Built {
 
 fn google(bucket: &str, credentials: &Credentials) -> Built {
     use GoogleConfigKey as Key;
-    let builder = credentials
-        .of("GOOGLE_")
-        .fold(GoogleCloudStorageBuilder::new(), |builder, (key, value)| {
-            builder.with_config(key, value)
-        });
+    let builder = credentials.of("GOOGLE_").fold(
+        GoogleCloudStorageBuilder::new().with_client_options(no_timeout().with_allow_http(true)),
+        |builder, (key, value)| builder.with_config(key, value),
+    );
     let has = |key| builder.get_config_value(&key).is_some();
     let has_credentials =
         has(Key::ServiceAccount) || has(Key::ServiceAccountKey) || has(Key::ApplicationCredentials);

@@ -48,6 +48,14 @@ pub enum ObjectError {
         /// The store's answer.
         cause: String,
     },
+    /// A lifecycle rule has moved an object to a class of storage that cannot be read at once.
+    #[error(
+        "{url} is in an archive class, such as Glacier; thaw it in the store, and remove the lifecycle rule that moved it"
+    )]
+    Archived {
+        /// The object.
+        url: String,
+    },
     /// An object is larger than any that this program writes.
     #[error("{url} has {bytes} bytes, so another program wrote it; remove it")]
     TooLarge {

@@ -8,7 +8,9 @@ use std::{io, thread};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt, PutMode};
+use object_store::{
+    Error, GetOptions, GetResult, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode,
+};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::connect::connect;
@@ -17,6 +19,8 @@ use crate::{Credentials, ObjectError};
 
 /// No larger object is read into memory.
 const OBJECT_BYTES_MAX: u64 = 1 << 30;
+/// The objects of a listing that one request asks for.
+const PAGE_OBJECTS: usize = 5_000;
 /// The pauses before a failed request is repeated.
 const PAUSES: [Duration; 4] = [
     Duration::from_millis(100),
@@ -24,7 +28,11 @@ const PAUSES: [Duration; 4] = [
     Duration::from_secs(1),
     Duration::from_secs(3),
 ];
-/// A request is not repeated after this time. Each attempt has 30 seconds.
+/// An attempt fails if the store is silent for so long.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
+/// The progress of an upload cannot be seen, so an upload gets the time that it takes at so many bytes a second.
+const UPLOAD_RATE_MIN: u64 = 32 << 10;
+/// A request is not repeated after this time.
 const RETRY_TIME: Duration = Duration::from_secs(45);
 
 static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
@@ -34,6 +42,30 @@ static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
         .enable_all()
         .build()
 });
+
+fn transient(cause: &str) -> Error {
+    Error::Generic {
+        store: "object store",
+        source: cause.into(),
+    }
+}
+
+/// Waits for the store, but not for ever. A directory is waited for as long as it takes.
+async fn within<T>(
+    time: Option<Duration>,
+    answer: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let Some(time) = time else {
+        return answer.await;
+    };
+    let answered = tokio::time::timeout(time, answer).await;
+    answered.unwrap_or_else(|_| {
+        Err(transient(&format!(
+            "no answer in {} seconds",
+            time.as_secs()
+        )))
+    })
+}
 
 /// An object that was read.
 #[derive(Debug)]
@@ -111,17 +143,50 @@ impl Objects {
     /// The request fails.
     pub fn create(&self, name: &str, bytes: Vec<u8>) -> Result<Option<String>, ObjectError> {
         let (path, bytes) = (Path::from(name), Bytes::from(bytes));
+        let time = self
+            .patience()
+            .map(|time| time + Duration::from_secs(bytes.len() as u64 / UPLOAD_RATE_MIN));
         self.request("write", name, async || {
-            match self
+            let put = self
                 .store
-                .put_opts(&path, bytes.clone().into(), PutMode::Create.into())
-                .await
-            {
+                .put_opts(&path, bytes.clone().into(), PutMode::Create.into());
+            match within(time, put).await {
                 // An earlier attempt may have succeeded although its answer was lost.
-                Err(Error::AlreadyExists { .. }) => Ok(self.store.head(&path).await?.version),
+                Err(Error::AlreadyExists { .. }) => match self.head(&path).await {
+                    // S3 also answers so while another conditional write is under way, and asks for a retry.
+                    Err(Error::NotFound { .. }) => {
+                        Err(transient("the write conflicted with another one"))
+                    }
+                    found => Ok(found?.version),
+                },
                 written => Ok(written?.version),
             }
         })
+    }
+
+    fn patience(&self) -> Option<Duration> {
+        (!self.url.starts_with("file:")).then_some(SILENCE_MAX)
+    }
+
+    async fn head(&self, path: &Path) -> Result<ObjectMeta, Error> {
+        within(self.patience(), self.store.head(path)).await
+    }
+
+    async fn begin_get(&self, path: &Path, options: GetOptions) -> Result<GetResult, Error> {
+        within(self.patience(), self.store.get_opts(path, options)).await
+    }
+
+    /// The content of an answer, however long it takes while it keeps coming.
+    async fn content(&self, found: GetResult) -> Result<Vec<u8>, Error> {
+        if self.patience().is_none() {
+            return Ok(found.bytes().await?.into());
+        }
+        let mut content = Vec::with_capacity((found.range.end - found.range.start) as usize);
+        let mut pieces = found.into_stream();
+        while let Some(piece) = within(self.patience(), pieces.try_next()).await? {
+            content.extend_from_slice(&piece);
+        }
+        Ok(content)
     }
 
     /// Reads an object, or a version of it. Returns none if there is none.
@@ -135,7 +200,7 @@ impl Objects {
                 version: version.map(str::to_owned),
                 ..GetOptions::default()
             };
-            let found = match self.store.get_opts(&path, options).await {
+            let found = match self.begin_get(&path, options).await {
                 Err(Error::NotFound { .. }) => return Ok(Ok(None)),
                 found => found?,
             };
@@ -144,7 +209,7 @@ impl Objects {
             }
             let version = found.meta.version.clone();
             Ok(Ok(Some(Object {
-                bytes: found.bytes().await?.into(),
+                bytes: self.content(found).await?,
                 version,
             })))
         })?;
@@ -170,12 +235,14 @@ impl Objects {
                 range: Some(range.clone().into()),
                 ..GetOptions::default()
             };
-            match self.store.get_opts(&path, options).await {
-                Ok(found) if found.meta.size == size => Ok(Ok(Some(found.bytes().await?))),
+            match self.begin_get(&path, options).await {
+                Ok(found) if found.meta.size == size => {
+                    Ok(Ok(Some(self.content(found).await?.into())))
+                }
                 Ok(found) => Ok(Err(found.meta.size)),
                 Err(Error::NotFound { .. }) => Ok(Ok(None)),
                 // Stores refuse a range that begins after the end of a truncated object, each with an error of its own.
-                Err(error) => match self.store.head(&path).await {
+                Err(error) => match self.head(&path).await {
                     Ok(found) if found.size != size => Ok(Err(found.size)),
                     _ => Err(error),
                 },
@@ -193,9 +260,7 @@ impl Objects {
     /// The request fails, or there is no such object.
     pub fn version(&self, name: &str) -> Result<Option<String>, ObjectError> {
         let path = Path::from(name);
-        self.request("read", name, async || {
-            Ok(self.store.head(&path).await?.version)
-        })
+        self.request("read", name, async || Ok(self.head(&path).await?.version))
     }
 
     /// The size of an object; none if there is no such object.
@@ -204,7 +269,7 @@ impl Objects {
     /// The request fails.
     pub fn size(&self, name: &str) -> Result<Option<u64>, ObjectError> {
         let path = Path::from(name);
-        self.request("read", name, async || match self.store.head(&path).await {
+        self.request("read", name, async || match self.head(&path).await {
             Err(Error::NotFound { .. }) => Ok(None),
             found => Ok(Some(found?.size)),
         })
@@ -216,16 +281,35 @@ impl Objects {
     /// The request fails.
     pub fn list(&self, folder: &str) -> Result<Vec<Listed>, ObjectError> {
         let path = Path::from(folder);
-        let mut listed: Vec<_> = self.request("list", folder, async || {
-            let found = self.store.list(Some(&path));
-            found
-                .map_ok(|meta| Listed {
-                    name: meta.location.into(),
-                    bytes: meta.size,
-                })
-                .try_collect()
-                .await
-        })?;
+        let mut listed = Vec::<Listed>::new();
+        // A listing is fetched in parts, so that a failure repeats only one part. Buckets list their objects by name.
+        loop {
+            let (page, is_last) = self.request("list", folder, async || {
+                let mut found = match listed.last() {
+                    Some(last) => self
+                        .store
+                        .list_with_offset(Some(&path), &Path::parse(&last.name)?),
+                    None => self.store.list(Some(&path)),
+                };
+                let (mut page, mut is_ordered) = (Vec::<Listed>::new(), self.patience().is_some());
+                while let Some(meta) = within(self.patience(), found.try_next()).await? {
+                    let name = String::from(meta.location);
+                    is_ordered &= page.last().is_none_or(|last| last.name < name);
+                    page.push(Listed {
+                        name,
+                        bytes: meta.size,
+                    });
+                    if is_ordered && page.len() == PAGE_OBJECTS {
+                        return Ok((page, false));
+                    }
+                }
+                Ok((page, true))
+            })?;
+            listed.extend(page);
+            if is_last {
+                break;
+            }
+        }
         listed.sort_unstable();
         Ok(listed)
     }
@@ -237,7 +321,7 @@ impl Objects {
     pub fn folders(&self, folder: &str) -> Result<Vec<String>, ObjectError> {
         let path = Path::from(folder);
         let found = self.request("list", folder, async || {
-            self.store.list_with_delimiter(Some(&path)).await
+            within(self.patience(), self.store.list_with_delimiter(Some(&path))).await
         })?;
         let mut folders: Vec<_> = found
             .common_prefixes
@@ -259,15 +343,14 @@ impl Objects {
                     .iter()
                     .map(|name| Ok(Path::from(name.as_str())))
                     .collect();
-                let results: Vec<_> = self
-                    .store
-                    .delete_stream(stream::iter(paths).boxed())
-                    .collect()
-                    .await;
-                let mut errors = results.into_iter().filter_map(Result::err);
-                errors
-                    .find(|error| !matches!(error, Error::NotFound { .. }))
-                    .map_or(Ok(()), Err)
+                let mut results = self.store.delete_stream(stream::iter(paths).boxed());
+                loop {
+                    match within(self.patience(), results.try_next()).await {
+                        Ok(None) => return Ok(()),
+                        Ok(Some(_)) | Err(Error::NotFound { .. }) => {}
+                        Err(error) => return Err(error),
+                    }
+                }
             })?;
         }
         Ok(())
@@ -286,6 +369,13 @@ impl Objects {
                 Ok(answer) => return Ok(answer),
                 Err(error) => error,
             };
+            let (url, cause) = (self.url_of(name), describe(&error));
+            if ["InvalidObjectState", "BlobArchived"]
+                .iter()
+                .any(|code| cause.contains(code))
+            {
+                return Err(ObjectError::Archived { url });
+            }
             let may_pass = matches!(error, Error::Generic { .. })
                 && !self.url.starts_with("file:")
                 && begun.elapsed() < RETRY_TIME;
@@ -293,7 +383,6 @@ impl Objects {
                 thread::sleep(pause);
                 continue;
             }
-            let (url, cause) = (self.url_of(name), describe(&error));
             return Err(match error {
                 Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
                     ObjectError::Denied { url, cause }
