@@ -214,13 +214,9 @@ test('an auditor sees the marks, and one under a policy is told why there are no
   await expectHeld(explorer, []);
 });
 
-/** Checks that a page whose request for holds is refused shows nothing of them, and does not ask again. */
+/** Checks that a page that gets no holds shows nothing of them, and does not ask for them. */
 async function expectNoTrace(page: Page): Promise<void> {
   const explorer = new Explorer(page);
-  await Promise.all([
-    page.waitForResponse((each) => each.request().postData()?.includes('hold.list') ?? false),
-    page.reload(),
-  ]);
   await explorer.slider.waitFor();
   const requests = watchRequests(page);
   await explorer.run(ACCOUNT);
@@ -243,6 +239,10 @@ test('a server without holds gives no marks and no error', async (t) => {
   await page.route('**/query/v2', (route) =>
     route.continue({ postData: route.request().postData()?.replace('hold.list', 'hold.listed') }),
   );
+  await Promise.all([
+    page.waitForResponse((each) => each.request().postData()?.includes('hold.list') ?? false),
+    page.reload(),
+  ]);
   await expectNoTrace(page);
 });
 

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useCallback } from 'preact/hooks';
-import { isForbidden } from '../overview/panel';
+import { isForbidden } from '../api/errors';
 import { EmptyState } from '../ui/EmptyState';
 import { LoadError } from '../ui/LoadError';
 import { Spinner } from '../ui/Spinner';

@@ -1,5 +1,6 @@
 // The procedures behind the page of access rules. The file is always a parameter.
 import { records, runQuery } from '../api/query';
+import { probe } from '../api/rights';
 import { text } from '../overview/cells';
 import { type Row, rowOf, rowsOf } from '../overview/panel';
 
@@ -18,7 +19,7 @@ export interface Plan {
 
 export async function exportRules(signal?: AbortSignal): Promise<string> {
   const statement = 'CALL access.export()';
-  const [row] = records(await runQuery({ graph: 'system', statement, readOnly: true, signal }));
+  const [row] = records(await probe(['admin'], { graph: 'system', statement, signal }));
   return text(row?.file);
 }
 

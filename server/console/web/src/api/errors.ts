@@ -34,3 +34,7 @@ export function toApiError(cause: unknown): ApiError {
   if (cause instanceof ApiError) return cause;
   return new ApiError('query', '', cause instanceof Error ? cause.message : String(cause));
 }
+
+export function isForbidden(error: unknown): error is ApiError {
+  return error instanceof ApiError && error.code.endsWith('.Forbidden');
+}

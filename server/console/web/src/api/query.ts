@@ -23,8 +23,16 @@ export interface QueryRequest {
   rowsMax?: number;
   /** The time after which the server ends the query. */
   secondsMax?: number;
+  /** Names the transaction in `SHOW TRANSACTIONS`, under `RUN_KEY`. Read mode leaves it out. */
+  runId?: string;
+  /** Of the requests with one token, at most one commits. Read mode leaves it out. */
+  token?: string;
+  /** Called when the first row has arrived. */
+  onFirstRow?: () => void;
   signal?: AbortSignal;
 }
+
+export const RUN_KEY = 'console_run';
 
 export interface QueryResult {
   request: QueryRequest;
@@ -51,6 +59,9 @@ export async function runQuery(request: QueryRequest): Promise<QueryResult> {
   } catch (cause) {
     const error = toApiError(cause);
     if (error.kind === 'login') reportSessionExpired();
+    // A request whose answer is lost may have arrived, and a write is committed before its rows are sent.
+    if (error.kind === 'network' && !request.readOnly && request.runId === undefined)
+      error.message += ' If the request changes something, look for that before you repeat it.';
     throw error;
   }
 }
@@ -74,6 +85,7 @@ async function collect(request: QueryRequest): Promise<QueryResult> {
     if (event.$event === 'Header') {
       fields = event._body.fields ?? [];
     } else if (event.$event === 'Record') {
+      if (rowCount === 0) request.onFirstRow?.();
       if (rowCount < rowsMax) rows.push(event._body.map(decodeValue));
       isCut = rowCount === rowsMax && (await mayCut(request));
       rowCount += 1;
@@ -140,12 +152,9 @@ async function* events(request: QueryRequest): AsyncGenerator<StreamEvent> {
   }
 }
 
-/** The error for an answer that did not end. A write is committed before its rows are sent. */
-function brokenOff({ signal, readOnly }: QueryRequest): ApiError {
-  const lost = 'The connection to the server was lost before the query had ended.';
-  const error = interruption(signal, lost);
-  if (!readOnly) error.message += ' If it writes, look for its changes before you run it again.';
-  return error;
+/** The error for an answer that did not end. */
+function brokenOff({ signal }: QueryRequest): ApiError {
+  return interruption(signal, 'The connection to the server was lost before the query had ended.');
 }
 
 function requestBody(request: QueryRequest): object {
@@ -154,7 +163,11 @@ function requestBody(request: QueryRequest): object {
   if (asOf !== undefined) metadata.set('as_of', typeof asOf === 'number' ? BigInt(asOf) : asOf);
   if (validAt !== undefined) metadata.set('valid_at', validAt);
   if (request.receipt) metadata.set('receipt', true);
-  if (!request.readOnly) metadata.set('source', 'console');
+  if (!request.readOnly) {
+    metadata.set('source', 'console');
+    if (request.runId) metadata.set(RUN_KEY, request.runId);
+    if (request.token) metadata.set('token', request.token);
+  }
   return {
     statement: request.statement,
     parameters: encodeEntries(Object.entries(request.parameters ?? {})),

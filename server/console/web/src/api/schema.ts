@@ -1,5 +1,6 @@
 import { escapeName } from './cypher';
-import { ApiError, runQuery } from './query';
+import { ApiError } from './query';
+import { may, probe, type Right } from './rights';
 import { formatValue, type Value } from './values';
 
 export interface CountedName {
@@ -31,19 +32,12 @@ export interface Schema {
 const COUNTED_NAMES_MAX = 200;
 const COUNT_SECONDS_MAX = 5;
 
-/** The graphs that the user may see, by name, with `system` last. */
-export async function listGraphs(): Promise<string[]> {
-  // With RETURN, only administrators may run it. A cluster lists each graph once for each member.
-  const statement = 'SHOW DATABASES YIELD name';
-  const { rows } = await runQuery({ graph: 'system', statement, readOnly: true });
-  const names = [...new Set(firstColumn(rows))].sort();
-  return names.sort((a, b) => Number(a === 'system') - Number(b === 'system'));
-}
-
 /** A part that the server refuses is left empty. A lost login or connection rejects. */
 export async function loadSchema(graph: string): Promise<Schema> {
+  // Every user may list these on `system`.
+  const listedOn = (await may('read', graph)) ? graph : 'system';
   const callables = (kind: string): Promise<Answer> =>
-    ask(graph, `SHOW ${kind} YIELD name, signature, description`);
+    ask(listedOn, `SHOW ${kind} YIELD name, signature, description`, []);
   const [labels, types, keys, procedures, functions] = await Promise.all([
     ask(graph, 'CALL db.labels() YIELD label RETURN label ORDER BY label'),
     ask(graph, 'CALL db.relationshipTypes() YIELD relationshipType AS t RETURN t ORDER BY t'),
@@ -72,9 +66,14 @@ interface Answer {
   refusal?: string;
 }
 
-async function ask(graph: string, statement: string, secondsMax?: number): Promise<Answer> {
+async function ask(
+  graph: string,
+  statement: string,
+  rights: Right[] = ['read'],
+  secondsMax?: number,
+): Promise<Answer> {
   try {
-    return await runQuery({ graph, statement, readOnly: true, secondsMax });
+    return await probe(rights, { graph, statement, secondsMax });
   } catch (error) {
     if (error instanceof ApiError && error.kind === 'query') {
       return { rows: [], refusal: error.message };
@@ -93,7 +92,7 @@ async function count(
   const statement = filters
     .map((filter, at) => `MATCH ${pattern(filter)} WITH count(x) AS n RETURN ${at} AS at, n`)
     .join('\nUNION ALL ');
-  const { rows } = await ask(graph, statement, COUNT_SECONDS_MAX);
+  const { rows } = await ask(graph, statement, ['read'], COUNT_SECONDS_MAX);
   const counts = new Map(rows.map(([at, n]) => [Number(at), Number(n)]));
   return {
     total: counts.get(0),

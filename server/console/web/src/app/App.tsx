@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import { keepDraft } from '../access/draft';
 import { toApiError } from '../api/errors';
+import { forgetRights } from '../api/rights';
 import { currentSession, logIn, logOut, onSessionExpired, type Session } from '../api/session';
 import { LoadError } from '../ui/LoadError';
 import { useLoad } from '../ui/useLoad';
@@ -33,7 +34,11 @@ async function firstAccess(code: string | undefined): Promise<Access> {
 /** Shows the console to a user who is logged in, and the forms that lead there to any other. */
 export function App({ loginCode }: { loginCode: string | undefined }): JSX.Element | null {
   const first = useLoad(useCallback(() => firstAccess(loginCode), [loginCode]));
-  const [later, setAccess] = useState<Access>();
+  const [later, setLater] = useState<Access>();
+  const setAccess = useCallback((next: Access): void => {
+    forgetRights();
+    setLater(next);
+  }, []);
   const access = later ?? first.value;
   const session = access?.session;
 
@@ -42,7 +47,7 @@ export function App({ loginCode }: { loginCode: string | undefined }): JSX.Eleme
     return onSessionExpired(() =>
       setAccess({ reason: 'Your login has expired. Log in again to continue with your query.' }),
     );
-  }, [session]);
+  }, [session, setAccess]);
 
   async function leave(): Promise<void> {
     await logOut();

@@ -26,6 +26,7 @@ import {
 } from './address';
 import { readDraft, writeDraft } from './draft';
 import { Results } from './Results';
+import { RunNotice } from './RunNotice';
 import { SidePanel } from './SidePanel';
 import { type Answer, useRunner } from './useRunner';
 import { useSceneControls } from './useSceneControls';
@@ -78,6 +79,8 @@ export function Explore({
       [graph, writeCount],
     ),
   );
+  // A write whose answer was lost has made a commit too.
+  const revision = useMemo(() => ({}), [answer, writeCount]);
   const loadedHolds = useHolds(graph, answer);
   const holds = loadedHolds.lastValue ?? NO_HOLDS;
   const appearance = useAppearance(graph, schema.value?.labels);
@@ -85,12 +88,13 @@ export function Explore({
   const { steps, selectedId } = controls;
 
   const asked = answer?.question ?? initial.question;
-  const runner = useRunner(graph, (next) => {
+  const runner = useRunner(graph, user, showAnswer, onWrite);
+  function showAnswer(next: Answer): void {
     const { statement, parametersText } = next.question;
     if (statement !== asked.statement || parametersText !== asked.parametersText) controls.clear();
     if (next.hasWritten) onWrite();
     setAnswer(next);
-  });
+  }
   // The query of a link is run once.
   useLayoutEffect(() => {
     if (initial.question.statement) runner.run(initial.question, initial.times, 'link');
@@ -160,6 +164,7 @@ export function Explore({
             error={runner.error}
           />
         </div>
+        <RunNotice runner={runner} />
         {runner.isWithheld && (
           <Notice kind="warning" title="The statement in this link was not run.">
             It may{' '}
@@ -185,7 +190,7 @@ export function Explore({
       )}
       <Timeline
         graph={graph}
-        revision={answer}
+        revision={revision}
         times={times}
         holds={holds}
         selection={

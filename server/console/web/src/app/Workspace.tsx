@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { AccessPage } from '../access/AccessPage';
-import { listGraphs } from '../api/schema';
+import { listGraphs } from '../api/graphs';
 import type { Session } from '../api/session';
 import { Layout } from '../graph/layout';
 import { Overview } from '../overview/Overview';
@@ -83,7 +83,7 @@ export function Workspace({ session, onLogOut }: WorkspaceProps): JSX.Element {
           initial={visit.address}
           layout={layout}
           writeCount={writeCount}
-          onWrite={() => setWriteCount(writeCount + 1)}
+          onWrite={() => setWriteCount((count) => count + 1)}
         />
       )}
       {graph === undefined && graphs.value && (page === 'explore' || page === 'views') && (

@@ -1,5 +1,6 @@
 // What the text of a statement says about running it again at another moment.
 import { codeTokens, planKeyword, type Token } from '../api/cypher';
+import { proceduresOf } from '../api/needs';
 
 const CLAUSE_START =
   /^(MATCH|OPTIONAL|CALL|UNWIND|WITH|RETURN|USE|LET|CREATE|MERGE|FOREACH|LOAD|SHOW)$/;
@@ -23,12 +24,7 @@ function wordsOf(statement: string): Token[] {
 export function isPlainQuery(statement: string): boolean {
   const words = wordsOf(statement).map(({ text }) => text);
   if (!/^(MATCH|OPTIONAL|CALL|UNWIND|WITH|RETURN|AS|FOR)$/.test(words[0] ?? '')) return false;
-  return words.every((word, at) => {
-    if (word !== 'CALL' || !/^[\p{L}_`]/u.test(words[at + 1] ?? '')) return true;
-    let end = at + 2;
-    while (words[end] === '.') end += 2;
-    return READING_PROCEDURE.test(words.slice(at + 1, end).join(''));
-  });
+  return proceduresOf(words).every((name) => READING_PROCEDURE.test(name));
 }
 
 /** The `AS OF`, `FOR SYSTEM_TIME` and `FOR VALID_TIME` clauses with which a statement begins, or ''. */

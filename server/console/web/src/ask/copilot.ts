@@ -1,5 +1,6 @@
 // The procedures behind the question box. What the user types, and each id, is always a parameter.
 import { type QueryResult, records, runQuery } from '../api/query';
+import { probe } from '../api/rights';
 import { formatValue, isTagged, type Value } from '../api/values';
 import type { Question } from '../app/address';
 import { isElementId } from '../graph/scene';
@@ -48,7 +49,7 @@ export interface Check {
 
 export async function listWordings(graph: string, signal: AbortSignal): Promise<string[]> {
   const statement = 'CALL copilot.list() YIELD wordings RETURN wordings';
-  const { rows } = await runQuery({ graph, statement, readOnly: true, signal });
+  const { rows } = await probe(['read'], { graph, statement, signal });
   return [...new Set(rows.flatMap(([wordings]) => textsOf(wordings)))];
 }
 

@@ -1,5 +1,6 @@
 // Reads `graph.explainChange` into commits and chains of sources.
-import { records, runQuery } from '../api/query';
+import { records } from '../api/query';
+import { probe } from '../api/rights';
 import { formatValue, isTagged, type Value } from '../api/values';
 import { type GraphElement, isElementId, type Mark } from '../graph/scene';
 import { type Instant, instantOf, toOptionalIso } from '../time/instant';
@@ -53,7 +54,7 @@ export async function explain(
     statement: string,
     parameters: Record<string, Value>,
   ): Promise<Record<string, Value>[]> =>
-    records(await runQuery({ graph, statement, parameters, readOnly: true, signal }));
+    records(await probe(['read-past'], { graph, statement, parameters, signal }));
   const rows = await ask(
     `CALL graph.explainChange($ids, $from, $to, 0) YIELD ${COLUMNS}
      RETURN ${COLUMNS} ORDER BY version DESC, id LIMIT ${limit + 1}`,

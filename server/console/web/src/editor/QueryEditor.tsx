@@ -74,6 +74,13 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
     }
   }
 
+  function onRunClick({ detail }: MouseEvent): void {
+    // The second click of a double click would run the statement again, or land on Cancel.
+    if (detail > 1) return;
+    if (isRunning) props.onCancel();
+    else run();
+  }
+
   function restore(entry: HistoryEntry): void {
     props.onText(entry.statement);
     props.onParametersText(entry.parametersText);
@@ -102,7 +109,7 @@ export function QueryEditor(props: QueryEditorProps): JSX.Element {
           variant={isRunning ? 'normal' : 'primary'}
           icon={isRunning ? 'stop' : 'play'}
           title={isRunning ? undefined : RUN_KEYS}
-          onClick={isRunning ? props.onCancel : run}
+          onClick={onRunClick}
         >
           {isRunning ? 'Cancel' : 'Run'}
         </Button>

@@ -2,7 +2,8 @@
 import type { Diagnostic } from '@codemirror/lint';
 import { codeTokens, explained, mayHoldSecret } from '../api/cypher';
 import { type Position, toApiError } from '../api/errors';
-import { runQuery } from '../api/query';
+import { rightsFor } from '../api/needs';
+import { probe } from '../api/rights';
 
 const CHECK_SECONDS_MAX = 5;
 
@@ -29,8 +30,9 @@ export async function check(
         ]
       : [];
   try {
-    const request = { graph, statement, readOnly: true, secondsMax: CHECK_SECONDS_MAX, signal };
-    const { summary } = await runQuery(request);
+    const request = { graph, statement, secondsMax: CHECK_SECONDS_MAX, signal };
+    // EXPLAIN needs the same rights as the statement.
+    const { summary } = await probe(rightsFor(text), request);
     return (summary?.notifications ?? [])
       .filter(({ severity }) => severity === 'WARNING')
       .flatMap(({ description, position }) => found('warning', description, position));

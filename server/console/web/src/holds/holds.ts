@@ -1,5 +1,6 @@
 // The legal holds that are in force on a graph.
-import { records, runQuery, toApiError } from '../api/query';
+import { records, toApiError } from '../api/query';
+import { probe } from '../api/rights';
 import { formatValue } from '../api/values';
 import { formatInstant, type Instant, instantOf } from '../time/instant';
 import { countOf } from '../ui/format';
@@ -48,11 +49,10 @@ export class HoldLoader {
 
   private async list(signal: AbortSignal): Promise<Hold[]> {
     const { graph, known } = this;
-    const result = await runQuery({
+    const result = await probe(['audit', 'read'], {
       graph,
       statement: STATEMENT,
       parameters: { graph, known: [...known.keys()] },
-      readOnly: true,
       signal,
     });
     const holds = records(result).map((row): Hold => {

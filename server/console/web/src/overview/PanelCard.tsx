@@ -1,13 +1,14 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { toApiError } from '../api/query';
+import { isForbidden, toApiError } from '../api/errors';
+import { requireRights } from '../api/rights';
 import { Badge } from '../ui/Badge';
 import { Button } from '../ui/Button';
 import { formatCount } from '../ui/format';
 import { Icon, type IconName } from '../ui/Icon';
 import { Notice } from '../ui/Notice';
 import { Spinner } from '../ui/Spinner';
-import { type Column, isForbidden, type Panel, type PanelData, type Row, Source } from './panel';
+import { type Column, type Panel, type PanelData, type Row, Source } from './panel';
 import './PanelCard.css';
 
 const ROWS_PER_PAGE = 10;
@@ -25,10 +26,12 @@ export function PanelCard({ panel, graphs, loadedAt }: PanelCardProps): JSX.Elem
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
-    panel.load(new Source(graphs, signal)).then(
-      (data) => signal.aborted || setOutcome({ of: loadedAt, data }),
-      (error: unknown) => signal.aborted || setOutcome({ of: loadedAt, error }),
-    );
+    requireRights(panel.needs ? [panel.needs] : [])
+      .then(() => panel.load(new Source(graphs, signal)))
+      .then(
+        (data) => signal.aborted || setOutcome({ of: loadedAt, data }),
+        (error: unknown) => signal.aborted || setOutcome({ of: loadedAt, error }),
+      );
     return () => controller.abort();
   }, [panel, graphs, loadedAt]);
 

@@ -2,8 +2,10 @@
 
 import type { ComponentChildren } from 'preact';
 import { quoteString } from '../api/cypher';
-import { ApiError, records, runQuery } from '../api/query';
-import { listGraphs } from '../api/schema';
+import { isForbidden } from '../api/errors';
+import { listGraphs } from '../api/graphs';
+import { ApiError, records } from '../api/query';
+import { may, probe, type Right } from '../api/rights';
 import { currentSession } from '../api/session';
 import { isTagged, type Value } from '../api/values';
 import { countOf } from '../ui/format';
@@ -40,16 +42,14 @@ export interface Panel {
   empty: string;
   /** What the panel says if the server refuses for lack of a right. */
   forbidden: string;
+  /** The right without which the panel is not loaded. */
+  needs?: 'admin' | 'audit';
   load(source: Source): Promise<PanelData>;
 }
 
 /** Some panels ask each graph, which would be too much for a server with thousands. */
 const GRAPHS_ASKED_MAX = 25;
 const QUERY_SECONDS_MAX = 10;
-
-export function isForbidden(error: unknown): boolean {
-  return error instanceof ApiError && error.code.endsWith('.Forbidden');
-}
 
 /** The entries of a map as a row. Any other value gives an empty one. */
 export function rowOf(value: Value | undefined): Row {
@@ -68,32 +68,36 @@ export class Source {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** Without `graph`, the question is about the server. A user who may not read `system` asks it on another graph. */
-  async ask(statement: string, graph?: string, parameters?: Record<string, Value>): Promise<Row[]> {
-    if (graph === undefined) {
-      return this.ask(statement, 'system', parameters).catch((error: unknown) => {
-        const other = this.graphs.find((name) => name !== 'system');
-        if (!isForbidden(error) || other === undefined) throw error;
-        return this.ask(statement, other, parameters);
-      });
-    }
-    const { signal } = this;
+  /** Asks unless the user lacks one of the rights. Without `graph`, the question is about the server. */
+  async ask(
+    statement: string,
+    rights: Right[],
+    graph?: string,
+    parameters?: Record<string, Value>,
+  ): Promise<Row[]> {
     return records(
-      await runQuery({
-        graph,
+      await probe(rights, {
+        graph: graph ?? (rights.includes('read') ? await this.readableGraph() : 'system'),
         statement,
         parameters,
-        readOnly: true,
         secondsMax: QUERY_SECONDS_MAX,
-        signal,
+        signal: this.signal,
       }),
     );
   }
 
-  /** Asks for what only administrators may know. Other users get no rows. */
-  async askIfAllowed(statement: string, graph?: string): Promise<Row[]> {
+  /** A user who may not read `system` asks about the server on another graph. */
+  private async readableGraph(): Promise<string> {
+    for (const graph of ['system', ...this.graphs.slice(0, GRAPHS_ASKED_MAX)]) {
+      if (await may('read', graph)) return graph;
+    }
+    return 'system';
+  }
+
+  /** The same as `ask`, but a user who lacks a right gets no rows. */
+  async askIfAllowed(statement: string, rights: Right[], graph?: string): Promise<Row[]> {
     try {
-      return await this.ask(statement, graph);
+      return await this.ask(statement, rights, graph);
     } catch (error) {
       if (isForbidden(error)) return [];
       throw error;
@@ -102,13 +106,16 @@ export class Source {
 
   /** Asks what every user may ask on `system`. A server without logins has no answer, and gives no rows. */
   async askIfLoggedIn(statement: string): Promise<Row[]> {
-    return (await currentSession())?.loginRequired === false ? [] : this.ask(statement, 'system');
+    return (await currentSession())?.loginRequired === false
+      ? []
+      : this.ask(statement, [], 'system');
   }
 
   /** Some procedures exist only in a cluster, or only on a server with logins. */
   async hasProcedure(name: string): Promise<boolean> {
     return (
-      (await this.ask(`SHOW PROCEDURES YIELD name WHERE name = ${quoteString(name)}`)).length > 0
+      (await this.ask(`SHOW PROCEDURES YIELD name WHERE name = ${quoteString(name)}`, ['read']))
+        .length > 0
     );
   }
 

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useCallback } from 'preact/hooks';
 import { quoteString } from '../api/cypher';
-import { runQuery } from '../api/query';
+import { probe } from '../api/rights';
 import type { Schema } from '../api/schema';
 import { countOf } from '../ui/format';
 import { Icon } from '../ui/Icon';
@@ -98,8 +98,14 @@ function Unreadable({ graph, refusal }: { graph: string; refusal: string }): JSX
   const statement = `CALL privacy.releases(${quoteString(graph)})`;
   const releases = useLoad(
     useCallback(
-      (signal: AbortSignal) => runQuery({ graph, statement, readOnly: true, signal }),
-      [graph, statement],
+      (signal: AbortSignal) =>
+        probe(['private'], {
+          graph,
+          statement: 'CALL privacy.releases($graph)',
+          parameters: { graph },
+          signal,
+        }),
+      [graph],
     ),
   );
   if (releases.isLoading) return null;

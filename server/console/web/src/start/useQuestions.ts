@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
-import { explained } from '../api/cypher';
-import { runQuery, toApiError } from '../api/query';
+import { isForbidden } from '../api/errors';
+import { rightsFor } from '../api/needs';
+import { requireRights } from '../api/rights';
 import type { Schema } from '../api/schema';
 import { type Question, questionsFor } from './questions';
 
@@ -10,7 +11,7 @@ export function useQuestions(graph: string, schema: Schema): Question[] | undefi
   useEffect(() => {
     const controller = new AbortController();
     const checks = questionsFor(graph, schema).map(async (question) =>
-      (await isRefused(graph, question, controller.signal)) ? [] : [question],
+      (await isRefused(graph, question)) ? [] : [question],
     );
     Promise.all(checks).then((allowed) => {
       if (!controller.signal.aborted) setFound({ schema, questions: allowed.flat() });
@@ -20,11 +21,6 @@ export function useQuestions(graph: string, schema: Schema): Question[] | undefi
   return found?.schema === schema ? found.questions : undefined;
 }
 
-/** EXPLAIN needs the same privileges as the statement. */
-function isRefused(graph: string, question: Question, signal: AbortSignal): Promise<boolean> {
-  const { statement } = explained(question.statement);
-  return runQuery({ graph, statement, readOnly: true, signal }).then(
-    () => false,
-    (cause) => toApiError(cause).code === 'Neo.ClientError.Security.Forbidden',
-  );
+function isRefused(graph: string, { statement }: Question): Promise<boolean> {
+  return requireRights(rightsFor(statement), graph).then(() => false, isForbidden);
 }

@@ -1,5 +1,6 @@
 // The queries behind the timeline. The cost of each is independent of the number of commits in the graph.
-import { type QueryResult, runQuery } from '../api/query';
+import type { QueryResult } from '../api/query';
+import { probe } from '../api/rights';
 import type { Value } from '../api/values';
 import { type Instant, instantOf, toIso, toOptionalIso } from './instant';
 import { edgesOf, type Histogram, type Span } from './stops';
@@ -17,7 +18,7 @@ function ask(
   parameters: Record<string, Value>,
   signal: AbortSignal,
 ): Promise<QueryResult> {
-  return runQuery({ graph, statement, parameters, readOnly: true, signal });
+  return probe(['read-past'], { graph, statement, parameters, signal });
 }
 
 /** Returns undefined for a graph without commits. */

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useCallback, useMemo, useState } from 'preact/hooks';
+import { isForbidden } from '../api/errors';
 import { PanelCard, PanelFrame } from '../overview/PanelCard';
-import { isForbidden } from '../overview/panel';
 import { FileButton } from '../receipts/FileButton';
 import { readTextFile } from '../receipts/files';
 import { useTask } from '../receipts/useTask';

@@ -35,7 +35,7 @@ export const hintsPanel: Panel = {
   empty: 'No hints are shown: the flag upgrade-hints of the tenant main is off.',
   forbidden: 'To see the effect of hints, you need the role admin.',
   async load(source) {
-    const [row] = await source.ask('CALL usage.hintEffect()', 'system');
+    const [row] = await source.ask('CALL usage.hintEffect()', ['admin'], 'system');
     if (!row) return { rows: [] };
     return {
       lead: verdict(row),

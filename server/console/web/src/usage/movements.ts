@@ -1,5 +1,6 @@
 // The periods of the board, and how the amounts of tenants have moved between them. All times are UTC.
-import { records, runQuery } from '../api/query';
+import { records } from '../api/query';
+import { probe } from '../api/rights';
 import { epochOf, text } from '../overview/cells';
 import { type Row, rowsOf } from '../overview/panel';
 
@@ -54,7 +55,7 @@ export async function loadPeriods(
 ): Promise<Period[]> {
   const statement = 'CALL usage.movements($from, $to, $by, $prices)';
   const parameters = { ...span, by, prices };
-  const result = await runQuery({ graph: 'system', statement, parameters, readOnly: true, signal });
+  const result = await probe(['admin'], { graph: 'system', statement, parameters, signal });
   const periods = records(result).map((figures): Period => {
     const own = lastPeriods(by, 1, new Date(epochOf(figures.period)));
     return {

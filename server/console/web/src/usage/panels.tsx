@@ -50,6 +50,7 @@ export function daysPanel(tenant: string, span: Span, comparedFrom: string): Pan
       const parameters = { from: comparedFrom, to: span.to, tenant };
       const rows = await source.ask(
         "CALL usage.totals($from, $to, 'day', $tenant)",
+        ['audit'],
         'system',
         parameters,
       );
@@ -87,7 +88,7 @@ export function gapsPanel(span: Span): Panel {
     empty: 'The record has no gap in these periods.',
     forbidden: FORBIDDEN,
     load: async (source) => ({
-      rows: (await source.ask('CALL usage.gaps($from, $to)', 'system', span)).reverse(),
+      rows: (await source.ask('CALL usage.gaps($from, $to)', ['audit'], 'system', span)).reverse(),
     }),
   };
 }
@@ -106,7 +107,7 @@ export const forecastPanel: Panel = {
   empty: `The forecast finds nothing that will break in the next ${FORECAST_DAYS} days.`,
   forbidden: FORBIDDEN,
   load: async (source) => ({
-    rows: await source.ask(`CALL usage.forecast(${FORECAST_DAYS})`, 'system'),
+    rows: await source.ask(`CALL usage.forecast(${FORECAST_DAYS})`, ['audit'], 'system'),
   }),
 };
 

@@ -41,7 +41,7 @@ export function viewsPanel(graph: string, onDrop: (name: string) => void): Panel
     ],
     empty: 'This graph has no views that you can see.',
     forbidden: 'To see the views, you need the action read on this graph.',
-    load: async (source) => ({ rows: await source.ask('CALL view.list()', graph) }),
+    load: async (source) => ({ rows: await source.ask('CALL view.list()', ['read'], graph) }),
   };
 }
 
@@ -68,6 +68,6 @@ export function suggestionsPanel(graph: string, onUse: (definition: Definition) 
     ],
     empty: 'No new view would have served the slow queries that this server has recorded.',
     forbidden: 'To see suggestions, you need the action read on this graph.',
-    load: async (source) => ({ rows: await source.ask('CALL view.suggest()', graph) }),
+    load: async (source) => ({ rows: await source.ask('CALL view.suggest()', ['read'], graph) }),
   };
 }

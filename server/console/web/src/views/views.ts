@@ -1,7 +1,7 @@
 // The procedures behind the page of materialised views. A name and a query are always parameters.
 import { codeTokens } from '../api/cypher';
+import { isForbidden } from '../api/errors';
 import { runQuery } from '../api/query';
-import { isForbidden } from '../overview/panel';
 
 export interface Definition {
   name: string;

@@ -20,7 +20,7 @@ export const backups: Panel = {
   forbidden: 'Only administrators can see backups.',
   async load(source) {
     return {
-      rows: (await source.ask('CALL backup.jobs()')).reverse(),
+      rows: (await source.ask('CALL backup.jobs()', ['admin'])).reverse(),
       notes: [
         'A server remembers its last 20 backups and restores. “retrograph backup list” shows all backups in a repository.',
       ],

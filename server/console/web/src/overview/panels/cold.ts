@@ -21,11 +21,12 @@ export const cold: Panel = {
   empty:
     'No graph has a store for cold history. To give it one, run “retrograph retention set GRAPH --hot 90d --cold 7y --store URL”.',
   forbidden: 'Only administrators can see cold history.',
+  needs: 'admin',
   async load(source) {
     if (!(await source.hasProcedure('tier.status'))) {
       return { rows: [], empty: 'This server does not support cold history.' };
     }
-    const rows = await source.ask('CALL tier.status()');
+    const rows = await source.ask('CALL tier.status()', ['admin']);
     const notes = rows.some((row) => row.files === null)
       ? ['Figures are shown only for the graphs that this member holds.']
       : [];

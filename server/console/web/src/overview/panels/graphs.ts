@@ -1,5 +1,6 @@
+import { may } from '../../api/rights';
 import { count, name, period, state, text, time } from '../cells';
-import type { Panel, Row } from '../panel';
+import type { Panel, Row, Source } from '../panel';
 
 /** In a cluster, this has a row for each copy of a graph. */
 const COPIES = 'SHOW DATABASES YIELD name AS graph, currentStatus AS status';
@@ -28,28 +29,31 @@ export const graphs: Panel = {
   forbidden: 'You may not list the graphs.',
   async load(source) {
     const rows = new Map<Row['graph'], Row>();
-    for (const copy of await source.ask(COPIES)) {
+    for (const copy of await source.ask(COPIES, [])) {
       if (rows.get(copy.graph)?.status !== 'online') rows.set(copy.graph, copy);
     }
     const sizes = await source.fromEachGraph('The figures', async (graph) => [
-      ...(await source.askIfAllowed(SIZE, graph)),
-      ...(await source.askIfAllowed(LAST_COMMIT, graph)),
+      ...(await source.askIfAllowed(SIZE, ['read'], graph)),
+      ...(await source.askIfAllowed(LAST_COMMIT, ['read-past'], graph)),
     ]);
-    const details = [
-      ...sizes.rows,
-      ...(await source.askIfAllowed('CALL graph.retention()')),
-      // A graph with a store keeps its history beyond the hot period.
-      ...((await source.hasProcedure('tier.status'))
-        ? await source.askIfAllowed('CALL tier.status() YIELD graph, cold')
-        : []),
-      ...((await source.hasProcedure('cluster.graphs'))
-        ? await source.askIfAllowed('CALL cluster.graphs()')
-        : []),
-    ];
+    const details = [...sizes.rows, ...((await may('admin')) ? await settings(source) : [])];
     for (const detail of details) Object.assign(rows.get(detail.graph) ?? {}, detail);
     return { rows: [...rows.values()].sort(byName), notes: sizes.notes };
   },
 };
+
+/** What only administrators may know of the graphs. */
+async function settings(source: Source): Promise<Row[]> {
+  const ask = (statement: string): Promise<Row[]> => source.askIfAllowed(statement, ['admin']);
+  return [
+    ...(await ask('CALL graph.retention()')),
+    // A graph with a store keeps its history beyond the hot period.
+    ...((await source.hasProcedure('tier.status'))
+      ? await ask('CALL tier.status() YIELD graph, cold')
+      : []),
+    ...((await source.hasProcedure('cluster.graphs')) ? await ask('CALL cluster.graphs()') : []),
+  ];
+}
 
 /** The graph `system` comes last. */
 function byName(left: Row, right: Row): number {

@@ -36,7 +36,7 @@ export const jobs: Panel = {
   empty: 'There are no imports, exports, verifications, index builds or long transactions.',
   forbidden: 'You may not see jobs.',
   async load(source) {
-    const transactions = await source.askIfAllowed(TRANSACTIONS);
+    const transactions = await source.askIfAllowed(TRANSACTIONS, ['read']);
     const { rows, notes } = await source.fromEachGraph('Jobs', (graph) => jobsOf(graph, source));
     const scope = `Transactions are listed after their first second, and imports if they wrote one of a graph’s last ${formatCount(COMMITS_SEARCHED)} commits.`;
     return { rows: [...transactions, ...rows].sort(byUrgency), notes: [...notes, scope] };
@@ -44,16 +44,16 @@ export const jobs: Panel = {
 };
 
 async function jobsOf(graph: string, source: Source): Promise<Row[]> {
-  const recorded = await source.askIfAllowed('CALL graph.jobs()', graph);
+  const recorded = await source.askIfAllowed('CALL graph.jobs()', ['read'], graph);
   // A build appears in the ledger only after its first step, and only to some users.
   const isRecorded = (build: Row): boolean =>
     recorded.some(
       (job) => job.kind === 'index' && job.subject === build.job && job.state === build.state,
     );
-  const builds = (await source.askIfAllowed(INDEX_BUILDS, graph)).filter(
+  const builds = (await source.askIfAllowed(INDEX_BUILDS, ['read'], graph)).filter(
     (build) => !isRecorded(build),
   );
-  return [...recorded, ...builds, ...(await source.askIfAllowed(IMPORTS, graph))];
+  return [...recorded, ...builds, ...(await source.askIfAllowed(IMPORTS, ['read-past'], graph))];
 }
 
 /** Running jobs come first, and then the latest. */

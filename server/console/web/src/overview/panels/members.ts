@@ -23,17 +23,18 @@ export const members: Panel = {
   ],
   empty: 'The server reports no members.',
   forbidden: 'Only administrators can see the members.',
+  needs: 'admin',
   async load(source) {
     const rows = (await source.hasProcedure('cluster.members'))
-      ? await source.ask('CALL cluster.members()')
+      ? await source.ask('CALL cluster.members()', ['admin'])
       : await singleServer(source);
-    const load = await source.askIfAllowed('CALL server.load()');
+    const load = await source.askIfAllowed('CALL server.load()', ['read']);
     return { rows, notes: load.map(describeLoad) };
   },
 };
 
 async function singleServer(source: Source): Promise<Row[]> {
-  const servers = await source.ask('SHOW SERVERS YIELD address AS bolt, version');
+  const servers = await source.ask('SHOW SERVERS YIELD address AS bolt, version', ['admin']);
   return servers.map((server) => ({
     ...server,
     id: location.host,

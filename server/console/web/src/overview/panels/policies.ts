@@ -13,10 +13,11 @@ export const policies: Panel = {
   ],
   empty: 'There are no policies, so every reader of a graph sees all of it.',
   forbidden: 'Only administrators and auditors can see policies.',
+  needs: 'audit',
   async load(source) {
     if (!(await source.hasProcedure('policy.list'))) {
       return { rows: [], notes: ['Policies apply only on a server whose users log in.'] };
     }
-    return { rows: await source.ask('SHOW POLICIES') };
+    return { rows: await source.ask('SHOW POLICIES', ['audit', 'read']) };
   },
 };
