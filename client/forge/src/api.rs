@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value as Json, json};
 use ureq::Agent;
@@ -57,6 +59,34 @@ pub struct Forge {
     owner: String,
     /// The address of its pull requests.
     pulls: String,
+}
+
+/// How long a forge asks a client to wait. GitHub asks for a minute if it names no time.
+fn rate_limit<B>(response: &ureq::http::Response<B>) -> Option<Duration> {
+    let number = |name: &str| {
+        response
+            .headers()
+            .get(name)?
+            .to_str()
+            .ok()?
+            .trim()
+            .parse::<u64>()
+            .ok()
+    };
+    let reset = ["x-ratelimit", "ratelimit"].iter().find_map(|prefix| {
+        let end = number(&format!("{prefix}-reset"))
+            .filter(|_| number(&format!("{prefix}-remaining")) == Some(0))?;
+        Some(
+            end.saturating_sub(UNIX_EPOCH.elapsed().ok()?.as_secs())
+                .saturating_add(1),
+        )
+    });
+    let seconds = match response.status().as_u16() {
+        403 | 503 => number("retry-after").or(reset),
+        429 => number("retry-after").or(reset).or(Some(60)),
+        _ => None,
+    };
+    seconds.map(Duration::from_secs)
 }
 
 fn encoded(text: &str) -> String {
@@ -129,6 +159,9 @@ impl Forge {
                 .http_status_as_error(false)
                 .build(),
         )?;
+        if let Some(pause) = rate_limit(&response) {
+            return Err(ForgeError::RateLimited(pause));
+        }
         let text = response.body_mut().read_to_string()?;
         match response.status().is_success() {
             true => serde_json::from_str(&text).map_err(|_| ForgeError::Malformed),
@@ -259,5 +292,38 @@ impl Forge {
         };
         self.call(method, &format!("/{}", request.number), Some(body))
             .map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_limit_says_how_long_to_wait() {
+        let pause = |status: u16, headers: &[(&str, &str)]| {
+            let response = ureq::http::Response::builder().status(status);
+            let response = headers.iter().fold(response, |response, (name, value)| {
+                response.header(*name, *value)
+            });
+            rate_limit(&response.body(()).expect("it is valid")).map(|pause| pause.as_secs())
+        };
+        assert_eq!(pause(429, &[("retry-after", "7")]), Some(7));
+        assert_eq!(pause(429, &[]), Some(60));
+        assert_eq!(
+            pause(
+                403,
+                &[("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "5")]
+            ),
+            Some(1)
+        );
+        assert_eq!(
+            pause(
+                403,
+                &[("x-ratelimit-remaining", "9"), ("x-ratelimit-reset", "5")]
+            ),
+            None
+        );
+        assert_eq!(pause(200, &[("retry-after", "7")]), None);
     }
 }

@@ -87,11 +87,19 @@ impl Checkout {
                 .map(|(key, value)| (key.to_owned(), value))
                 .collect(),
         };
+        // GitLab redirects an address without this ending, and the token must not follow a redirection.
+        let address = format!(
+            "{}.git",
+            repository
+                .as_str()
+                .trim_end_matches('/')
+                .trim_end_matches(".git")
+        );
         let branch = base.map(|base| format!("--branch={base}"));
         let arguments = ["--quiet", "--depth=1"]
             .into_iter()
             .chain(branch.as_deref())
-            .chain(["--", repository.as_str(), "."]);
+            .chain(["--", &address, "."]);
         checkout.git("clone", &Vec::from_iter(arguments))?;
         Ok(checkout)
     }

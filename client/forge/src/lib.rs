@@ -6,6 +6,8 @@ mod api;
 mod git;
 pub mod markdown;
 
+use std::time::Duration;
+
 pub use api::{Forge, Kind, PullRequest};
 pub use git::{Checkout, Committer};
 
@@ -38,15 +40,25 @@ pub enum ForgeError {
         /// The start of the body.
         message: String,
     },
+    /// The token has made too many requests.
+    #[error("the forge's rate limit is reached, and ends in {} s", .0.as_secs())]
+    RateLimited(Duration),
     /// The forge's answer has another form than that of its kind.
     #[error("the answer of the forge is not understood; is --forge right?")]
     Malformed,
 }
 
 impl ForgeError {
-    /// Whether trying again may help.
+    /// How long to wait at least before trying again; none if that cannot help.
     #[must_use]
-    pub fn is_transient(&self) -> bool {
+    pub fn least_pause(&self) -> Option<Duration> {
+        match self {
+            Self::RateLimited(pause) => Some(*pause),
+            other => other.is_transient().then_some(Duration::ZERO),
+        }
+    }
+
+    fn is_transient(&self) -> bool {
         match self {
             Self::Unreachable(_) => true,
             // This is Gitea's answer if another run edits the description at the same time.
@@ -54,7 +66,7 @@ impl ForgeError {
                 status: 400,
                 message,
             } => message.contains("already changed"),
-            Self::Status { status, .. } => matches!(status, 409 | 429 | 500..),
+            Self::Status { status, .. } => matches!(status, 409 | 500..),
             Self::Git { output, .. } => {
                 [
                     "unable to access",
@@ -65,7 +77,9 @@ impl ForgeError {
                 ]
                 .iter()
                 .any(|sign| output.contains(sign))
-                    && !output.contains("error: 40")
+                    && !["error: 30", "error: 40"]
+                        .iter()
+                        .any(|sign| output.contains(sign))
             }
             _ => false,
         }

@@ -6,10 +6,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use lettre::message::{Mailbox, MultiPart};
+use lettre::transport::smtp::extension::ClientId;
 use lettre::{Message, SmtpTransport, Transport as _};
 use serde_json::json;
 use sha2::Sha256;
-use ureq::Agent;
+use ureq::http::Response;
+use ureq::{Agent, Body};
+use url::Url;
 
 use crate::{Page, ReportError};
 
@@ -36,12 +39,26 @@ impl Mail {
     /// # Errors
     /// The URL or the address is wrong.
     pub fn new(server: &str, from: &str) -> Result<Self, ReportError> {
+        let (mut builder, from) = (
+            SmtpTransport::from_url(server)?.timeout(Some(SMTP_TIME)),
+            mailbox(from)?,
+        );
+        // The path of the URL can name the client. Some servers refuse the library's default, which is a loopback address.
+        if Url::parse(server).is_ok_and(|url| url.path().trim_matches('/').is_empty()) {
+            builder = builder.hello_name(ClientId::Domain(from.email.domain().to_owned()));
+        }
         Ok(Self {
-            transport: SmtpTransport::from_url(server)?
-                .timeout(Some(SMTP_TIME))
-                .build(),
-            from: mailbox(from)?,
+            transport: builder.build(),
+            from,
         })
+    }
+}
+
+/// A redirection is not followed, so it has delivered nothing.
+fn check_taken(response: Response<Body>) -> Result<(), ReportError> {
+    match response.status() {
+        status if status.is_success() => Ok(()),
+        status => Err(ureq::Error::StatusCode(status.as_u16()).into()),
     }
 }
 
@@ -125,7 +142,9 @@ impl Channel {
                         "webhook-signature",
                         format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes())),
                     )
-                    .send(body)?;
+                    .send(body)
+                    .map_err(ReportError::from)
+                    .and_then(check_taken)?;
             }
             Way::Slack(agent, url) => {
                 let text = page
@@ -136,7 +155,9 @@ impl Channel {
                 agent
                     .post(url)
                     .content_type("application/json")
-                    .send(json!({"text": text, "mrkdwn": false}).to_string())?;
+                    .send(json!({"text": text, "mrkdwn": false}).to_string())
+                    .map_err(ReportError::from)
+                    .and_then(check_taken)?;
             }
         }
         Ok(())

@@ -60,6 +60,7 @@ pub use secret::Secret;
 pub use snapshot::ATTRIBUTE;
 pub use token::{
     Algorithm, IssuerError, IssuerSettings, KeySource, TokenError, read_issuers, web_agent,
+    web_agent_through,
 };
 pub use user_authorizer::{PrivateView, UserAuthorizer};
 

@@ -78,6 +78,18 @@ fn agent(settings: &IssuerSettings) -> Result<Agent, IssuerError> {
 /// # Errors
 /// There are no authorities, and there have to be some.
 pub fn web_agent(authorities: Option<&Path>, is_encrypted: bool) -> Result<Agent, String> {
+    web_agent_through(None, authorities, is_encrypted)
+}
+
+/// Like [`web_agent`], for requests that may have to pass a proxy.
+///
+/// # Errors
+/// No authorities of certificates can be read.
+pub fn web_agent_through(
+    proxy: Option<ureq::Proxy>,
+    authorities: Option<&Path>,
+    is_encrypted: bool,
+) -> Result<Agent, String> {
     let authorities = match authorities {
         Some(path) => CertificateDer::pem_file_iter(path)
             .and_then(Iterator::collect)
@@ -99,9 +111,8 @@ pub fn web_agent(authorities: Option<&Path>, is_encrypted: bool) -> Result<Agent
         .build();
     Ok(Agent::config_builder()
         .tls_config(tls)
-        .proxy(None)
+        .proxy(proxy)
         .max_redirects(0)
-        .max_redirects_will_error(true)
         .timeout_global(Some(TIME_MAX))
         .max_idle_connections(0)
         .build()

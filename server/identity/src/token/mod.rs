@@ -28,7 +28,7 @@ use retrograph_graph::ids::SystemTime;
 use sha2::{Digest, Sha256};
 
 use claims::Claims;
-pub use fetch::web_agent;
+pub use fetch::{web_agent, web_agent_through};
 pub use jws::Algorithm;
 use jws::Parts;
 pub use settings::{IssuerError, IssuerSettings, KeySource, read_issuers};

@@ -8,6 +8,7 @@
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_report::{Channel, Mail, Page, ReportError};
@@ -181,6 +182,15 @@ impl<'a> Sender<'a> {
             }
             None => {}
         }
+        // Receivers drop repeated ids, so those of another database, and of another page of an unfinished week, must differ.
+        let mut identity = String::from_utf8_lossy(
+            &self
+                .system
+                .answer("CALL db.info() YIELD id, creationDate")?
+                .lines,
+        )
+        .into_owned();
+        identity.extend((!self.is_over).then(|| page.to_html()).transpose()?);
         let mut failures = Vec::new();
         for Destination {
             key,
@@ -189,6 +199,7 @@ impl<'a> Sender<'a> {
         } in &destinations
         {
             let id = hex::encode(&Sha256::digest([subject, &edition, key].join("\n"))[..16]);
+            let message_id = hex::encode(&Sha256::digest(format!("{id}\n{identity}"))[..16]);
             let mark = folder
                 .as_ref()
                 .map(|folder| folder.join(format!("sent-{id}")));
@@ -201,7 +212,10 @@ impl<'a> Sender<'a> {
             pending
                 .iter()
                 .try_for_each(|pending| write_file(pending, shown.as_bytes()))?;
-            match with_retries(ReportError::is_transient, || channel.send(&id, &page)) {
+            match with_retries(
+                |error: &ReportError| error.is_transient().then_some(Duration::ZERO),
+                || channel.send(&message_id, &page),
+            ) {
                 Ok(()) => pending
                     .zip(mark)
                     .map_or(Ok(()), |(pending, mark)| rename(&pending, &mark))?,

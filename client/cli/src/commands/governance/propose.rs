@@ -37,7 +37,7 @@ struct Proposal<'p> {
 }
 
 fn retried<T>(attempt: impl FnMut() -> Result<T, ForgeError>) -> Result<T, Failure> {
-    Ok(with_retries(ForgeError::is_transient, attempt)?)
+    Ok(with_retries(ForgeError::least_pause, attempt)?)
 }
 
 pub(super) fn run(locate: Locate<'_>, arguments: &ProposeArguments) -> Result<(), Failure> {
