@@ -14,6 +14,7 @@ use crate::citation::{Citation, Supported, compact};
 use crate::definition::QUESTION_BYTES_MAX;
 use crate::matcher::{Interpretation, Matcher};
 use crate::names::{Mention, mentions};
+use crate::wording::Namespace;
 use crate::words::words;
 use crate::{known, refused};
 
@@ -134,8 +135,18 @@ pub(crate) fn ask(
     ) {
         ([], _) => {
             let named = named_in(matcher, &words, &mentions);
-            let (cause, reason) = not_understood(matcher, &words, &named);
+            let (cause, reason) = not_understood(asker, matcher, &words, &named)?;
             cannot(cause, reason, &named)
+        }
+        ([meaning], None) if meaning.is_in_other_tense && !asker.context.read.is_dated() => {
+            let name = &meaning.definition.name;
+            cannot(
+                Cause::Kind,
+                format!(
+                    "the question is about the past, and `{name}` is about the present; ask it AS OF a moment"
+                ),
+                &named,
+            )
         }
         ([meaning], None) => answer(asker, meaning, &named),
         ([_], Some(shared)) => {
@@ -201,7 +212,12 @@ fn named_in<'m>(
 }
 
 /// Why no wording fits.
-fn not_understood(matcher: &Matcher, words: &[String], named: &[&Mention<'_>]) -> (Cause, String) {
+fn not_understood(
+    asker: &Asker<'_, '_>,
+    matcher: &Matcher,
+    words: &[String],
+    named: &[&Mention<'_>],
+) -> Result<(Cause, String), QueryError> {
     let others = words
         .iter()
         .enumerate()
@@ -219,14 +235,19 @@ fn not_understood(matcher: &Matcher, words: &[String], named: &[&Mention<'_>]) -
     if let Some((namespace, name)) = wordings
         .filter_map(|wording| wording.name_in(words))
         .min_by_key(|(_, name)| name.len())
-        && (named.is_empty() || !unknown.is_empty())
+        && named.is_empty()
     {
-        return (
+        let hint = hint(asker, namespace, name)?;
+        return Ok((
             Cause::Name,
-            format!("no {} is named \"{}\"", namespace.label, name.join(" ")),
-        );
+            format!(
+                "no {} is named \"{}\"; {hint}",
+                namespace.label,
+                name.join(" ")
+            ),
+        ));
     }
-    match (unknown.join(", "), named.is_empty()) {
+    Ok(match (unknown.join(", "), named.is_empty()) {
         (unknown, _) if unknown.is_empty() => (
             Cause::Kind,
             "no question of this kind is defined; `copilot.list` shows the wordings".to_owned(),
@@ -239,7 +260,44 @@ fn not_understood(matcher: &Matcher, words: &[String], named: &[&Mention<'_>]) -
             Cause::Kind,
             format!("no defined question has {unknown}; `copilot.list` shows the wordings"),
         ),
+    })
+}
+
+/// What to try after a name was not found. Its absence must not read as the answer "there is no such party".
+fn hint(
+    asker: &Asker<'_, '_>,
+    namespace: &Namespace,
+    name: &[String],
+) -> Result<String, QueryError> {
+    let text = format!(
+        "MATCH (n:`{}`) UNWIND n.`{}` AS name WITH name WHERE all(word IN $words WHERE toLower(toStringOrNull(name)) CONTAINS word) \
+         RETURN DISTINCT toString(name) AS name ORDER BY name LIMIT 3",
+        namespace.label, namespace.property
+    );
+    let parameters = Parameters::from([(
+        "words".to_owned(),
+        Value::List(name.iter().map(|word| word.as_str().into()).collect()),
+    )]);
+    let similar = |text: &str, options| {
+        let rows = match asker.run(text, &parameters, &options) {
+            Err(error) if error.code().is_about_access() => Vec::new(),
+            found => found?.0.rows,
+        };
+        let names = rows.iter().flatten().filter_map(|cell| match cell {
+            Output::Value(Value::String(name)) => Some(format!("\"{name}\"")),
+            _ => None,
+        });
+        Ok::<_, QueryError>(names.reduce(|all, next| format!("{all} or {next}")))
+    };
+    if let Some(names) = similar(&text, asker.reading())? {
+        return Ok(format!("did you mean {names}?"));
     }
+    if !asker.context.read.is_dated()
+        && let Some(names) = similar(&format!("FOR SYSTEM_TIME ALL {text}"), asker.options())?
+    {
+        return Ok(format!("{names} existed earlier, so ask AS OF a moment"));
+    }
+    Ok("that does not exclude another spelling".to_owned())
 }
 
 /// Runs the query of an interpretation whose names are unique.

@@ -97,7 +97,10 @@ pub(crate) fn check(asker: &Asker<'_, '_>, given: &Value) -> Result<Finding, Que
         ));
     }
     if version < read.horizon() {
-        return broken(format!("version {version} is not kept any more"));
+        return unverified(
+            format!("version {version} is not kept any more"),
+            missing(read, &citation.path)?,
+        );
     }
     let valid_at = statement.valid_time.map(SystemTime);
     let then = read.at_latest().at(version)?;

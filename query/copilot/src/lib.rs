@@ -19,6 +19,7 @@ mod evidence;
 mod known;
 mod matcher;
 mod names;
+mod paraphrase;
 mod procedures;
 mod statistics;
 mod wording;

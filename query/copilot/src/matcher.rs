@@ -1,16 +1,16 @@
 //! Decides which definition a question means.
 //!
 //! A *reading* takes some mentions for names, and the other words for the question proper. A reading is refused if it has a
-//! word that no definition knows, because that word may change the meaning. Otherwise it is compared with each wording that
-//! has the same placeholders, in two ways:
+//! word that no definition knows, because that word may change the meaning. It can mean only a definition that wants the same
+//! kind of answer, gives its names the same roles, and has a wording that [says the same](crate::paraphrase). It is compared with
+//! each wording of those that has the same placeholders, in two ways:
 //!
 //! - by *topics*, which are the relationship types of the query. A stem indicates the topics that all definitions with this
 //!   stem share. So "wrote" comes to indicate `WRITTEN_BY`, while "film" indicates nothing;
 //! - by the cosine of TF-IDF vectors of stems and pairs of stems.
 //!
 //! A wording fits if it is very similar to the reading, or if their topics agree: each of its topics is indicated, and each stem
-//! that indicates any topics indicates one of them. In the second case, the names must also have roles that a wording of
-//! the definition gives them. The most similar wording wins.
+//! that indicates any topics indicates one of them. The most similar wording wins.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
@@ -18,8 +18,9 @@ use std::sync::Arc;
 
 use crate::definition::Definition;
 use crate::names::Mention;
+use crate::paraphrase::{Paraphrases, contents};
 use crate::wording::{NAME, Namespace, Placeholder};
-use crate::words::{is_function_word, is_interrogative, stem, words};
+use crate::words::{has_past_form, is_content, is_interrogative, is_past, stem, words};
 
 /// The similarity from which a wording fits whatever topics are indicated.
 const SIMILAR: f64 = 0.8;
@@ -50,6 +51,9 @@ struct Profile {
     roles: BTreeSet<Vec<Role>>,
     /// One for each wording.
     vectors: Vec<Vector>,
+    contents: Vec<Vec<String>>,
+    /// The stems of the labels of its names.
+    labels: BTreeSet<String>,
 }
 
 /// The definitions of a graph, prepared for comparison.
@@ -61,12 +65,15 @@ pub(crate) struct Matcher {
     /// How many wordings have a feature.
     frequencies: HashMap<String, u32>,
     wordings: u32,
+    paraphrases: Paraphrases,
 }
 
 /// A definition that a question may mean.
 pub(crate) struct Interpretation<'m> {
     pub definition: &'m Definition,
     pub names: Vec<(&'m Placeholder, &'m Mention<'m>)>,
+    /// Whether the question is about the past, and all wordings are about the present.
+    pub is_in_other_tense: bool,
     has_topics: bool,
     similarity: f64,
 }
@@ -109,10 +116,6 @@ fn stems(words: &[String]) -> Vec<String> {
         .collect()
 }
 
-fn is_content(word: &str) -> bool {
-    word != NAME && !is_function_word(word) && !is_interrogative(word)
-}
-
 impl Matcher {
     pub fn new(definitions: Vec<Definition>) -> Self {
         let (mut frequencies, mut wordings) = (HashMap::new(), 0);
@@ -131,6 +134,7 @@ impl Matcher {
             indicated: HashMap::new(),
             frequencies,
             wordings,
+            paraphrases: Paraphrases::default(),
         };
         for definition in definitions {
             matcher.learn(definition);
@@ -141,6 +145,10 @@ impl Matcher {
                 .map(|wording| matcher.roles(&wording.words))
                 .collect();
         }
+        let are_alike =
+            |one: &str, other: &str| matcher.indicated.get(one) == matcher.indicated.get(other);
+        matcher.paraphrases =
+            Paraphrases::learn(matcher.profiles.iter().map(|it| &it.contents), are_alike);
         matcher
     }
 
@@ -189,6 +197,16 @@ impl Matcher {
             vocabulary,
             roles: BTreeSet::new(),
             vectors,
+            contents: definition
+                .wordings
+                .iter()
+                .map(|wording| contents(&wording.words))
+                .collect(),
+            labels: definition
+                .namespaces()
+                .into_iter()
+                .flat_map(|it| stems(&words(&it.label)))
+                .collect(),
         });
         self.definitions.push(definition);
     }
@@ -318,16 +336,36 @@ impl Matcher {
         let indicated = content.filter_map(|(_, stem)| self.indicated.get(stem));
         let indicated = Vec::from_iter(indicated.filter(|topics| !topics.is_empty()));
         let (vector, roles, mut fitting) = (self.vector(&stems), self.roles(&words), Vec::new());
+        let kind = |words: &[String]| {
+            ["how", "when", "where", "why"].map(|it| words.iter().any(|word| word == it))
+        };
+        let asked = contents(&words);
         for (definition, profile) in self.definitions.iter().zip(&self.profiles) {
             let asks_alike = words
                 .iter()
                 .filter(|word| is_interrogative(word))
                 .all(|word| profile.vocabulary.contains(word));
-            let has_topics = asks_alike
+            let may_be_meant = asks_alike
                 && profile.roles.contains(&roles)
-                && indicated
+                && definition
+                    .wordings
                     .iter()
-                    .all(|topics| !topics.is_disjoint(&profile.topics))
+                    .any(|it| kind(&it.words) == kind(&words))
+                && profile.contents.iter().any(|declared| {
+                    self.paraphrases
+                        .say_the_same(&asked, declared, &profile.labels)
+                });
+            if !may_be_meant {
+                continue;
+            }
+            let is_in_other_tense = is_past(&words)
+                && !definition
+                    .wordings
+                    .iter()
+                    .any(|it| is_past(&it.words) || has_past_form(&it.words));
+            let has_topics = indicated
+                .iter()
+                .all(|topics| !topics.is_disjoint(&profile.topics))
                 && profile
                     .topics
                     .iter()
@@ -354,6 +392,7 @@ impl Matcher {
                     fitting.push(Interpretation {
                         definition,
                         names,
+                        is_in_other_tense,
                         has_topics,
                         similarity,
                     });

@@ -79,7 +79,15 @@ pub(crate) fn mentions<'n>(
             };
             for name in names {
                 let Value::String(name) = name else { continue };
-                for words in places(&asked, &words(&name)) {
+                // Lists write "DOE, Jane" for whom people call Jane Doe.
+                let inverted = name
+                    .split_once(',')
+                    .map(|(last, first)| [words(first), words(last)].concat());
+                for words in [words(&name)]
+                    .into_iter()
+                    .chain(inverted)
+                    .flat_map(|form| places(&asked, &form))
+                {
                     let found = (node, Arc::clone(&name));
                     match mentions
                         .iter_mut()

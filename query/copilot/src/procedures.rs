@@ -9,6 +9,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{
     Effect, Needs, Parameters, QueryError, Repeats, RequiredPrivileges, Right,
 };
+use retrograph_graph::Among;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Arguments, Rows};
 use retrograph_server::{Database, Record};
@@ -87,12 +88,13 @@ pub(crate) fn register(copilot: &Arc<Copilot>, database: &Arc<Database>) {
     add(
         "copilot.list",
         Needs::READ,
-        "The questions that are declared for this graph.",
+        "The questions that are declared for this graph, without those that name something which a policy hides from the caller.",
         &[],
         &definition,
         |_, asker, _| {
             Ok(catalog::list(asker)?
                 .iter()
+                .filter(|it| is_shown(asker, it))
                 .map(|it| {
                     ["name", "wordings", "query"]
                         .map(|key| it.value(key))
@@ -250,4 +252,32 @@ fn check(
         optional(finding.reason),
         citation::ids(&finding.missing),
     ]])
+}
+
+/// Whether the caller sees all that a definition names. Each word of its texts is taken for a name, which errs towards hiding.
+fn is_shown(asker: &Asker<'_, '_>, definition: &Record) -> bool {
+    let read = asker.context.read;
+    if !read.is_restricted() {
+        return true;
+    }
+    let (catalog, mut texts) = (
+        asker.graph.read_latest().catalog(),
+        definition.texts("wordings"),
+    );
+    texts.push(definition.text("query"));
+    let words = texts.iter().flat_map(|text| {
+        text.split(|it: char| !it.is_alphanumeric() && it != '_')
+            .chain(text.split('`'))
+    });
+    let names = Vec::from_iter(words.chain(["name"]));
+    let keys = Vec::from_iter(names.iter().filter_map(|it| catalog.key(it)));
+    let types = Vec::from_iter(names.iter().filter_map(|it| catalog.relationship_type(it)));
+    let mut labels = Vec::from_iter(names.iter().filter_map(|it| catalog.label(it)).map(Some));
+    if labels.is_empty() {
+        labels.push(None);
+    }
+    labels
+        .into_iter()
+        .all(|label| read.shows_all(Among::Nodes(label), &keys))
+        && (types.is_empty() || read.shows_all(Among::Relationships(&types), &keys))
 }

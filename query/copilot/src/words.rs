@@ -16,6 +16,43 @@ const FUNCTION_WORDS: [&str; 45] = [
 /// Words that say what kind of answer is wanted.
 const INTERROGATIVES: [&str; 7] = ["who", "whom", "whose", "when", "where", "why", "how"];
 
+/// Common verbs whose past forms the stemmer does not know: the base form, and then those forms.
+const IRREGULAR: [&[&str]; 26] = [
+    &["write", "wrote", "written"],
+    &["make", "made"],
+    &["pay", "paid"],
+    &["send", "sent"],
+    &["sell", "sold"],
+    &["buy", "bought"],
+    &["hold", "held"],
+    &["meet", "met"],
+    &["run", "ran"],
+    &["get", "got"],
+    &["take", "took", "taken"],
+    &["go", "went", "gone"],
+    &["see", "saw", "seen"],
+    &["say", "said"],
+    &["lead", "led"],
+    &["win", "won"],
+    &["lose", "lost"],
+    &["build", "built"],
+    &["know", "knew", "known"],
+    &["come", "came"],
+    &["become", "became"],
+    &["begin", "began", "begun"],
+    &["speak", "spoke", "spoken"],
+    &["keep", "kept"],
+    &["bring", "brought"],
+    &["spend", "spent"],
+];
+
+fn base_of(word: &str) -> Option<&'static str> {
+    IRREGULAR
+        .iter()
+        .find(|forms| forms[1..].contains(&word))
+        .map(|forms| forms[0])
+}
+
 fn analyze(analyzer: &str, text: &str) -> Vec<String> {
     let mut terms = Vec::new();
     if let Some(analyzer) = Analyzer::named(analyzer) {
@@ -43,6 +80,7 @@ pub(crate) fn words(text: &str) -> Vec<String> {
 
 /// The stem of a word.
 pub(crate) fn stem(word: &str) -> String {
+    let word = base_of(word).unwrap_or(word);
     analyze("english", word)
         .pop()
         .unwrap_or_else(|| word.to_owned())
@@ -54,4 +92,29 @@ pub(crate) fn is_function_word(word: &str) -> bool {
 
 pub(crate) fn is_interrogative(word: &str) -> bool {
     INTERROGATIVES.contains(&word)
+}
+
+/// Whether a word says what a question is about.
+pub(crate) fn is_content(word: &str) -> bool {
+    word != crate::wording::NAME && !is_function_word(word) && !is_interrogative(word)
+}
+
+/// Whether a sentence has the past form of a verb, which may be a participle.
+pub(crate) fn has_past_form(words: &[String]) -> bool {
+    let is_past_form = |word: &str| {
+        base_of(word).is_some() || word.len() > 3 && word.ends_with("ed") && !word.ends_with("eed")
+    };
+    words
+        .iter()
+        .any(|word| is_content(word) && is_past_form(word))
+}
+
+/// Whether a sentence is about the past. Its first auxiliary decides, and without one the form of a verb.
+pub(crate) fn is_past(words: &[String]) -> bool {
+    let by_auxiliary = words.iter().find_map(|word| match word.as_str() {
+        "was" | "were" | "did" | "had" => Some(true),
+        "is" | "are" | "do" | "does" | "s" | "whats" => Some(false),
+        _ => None,
+    });
+    by_auxiliary.unwrap_or_else(|| has_past_form(words))
 }
