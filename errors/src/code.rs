@@ -352,6 +352,18 @@ impl ErrorCode {
         self.row().category == "Security"
     }
 
+    /// Whether the client is at fault, although Neo4j's name of the code blames the database.
+    #[must_use]
+    pub const fn is_mistake_of_client(self) -> bool {
+        matches!(
+            self,
+            Self::IndexDropFailed
+                | Self::ConstraintDropFailed
+                | Self::ConstraintCreationFailed
+                | Self::TransactionNotAllowed
+        )
+    }
+
     /// The status of GQL.
     #[must_use]
     pub const fn gql(self) -> GqlStatus {

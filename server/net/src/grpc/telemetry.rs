@@ -6,15 +6,14 @@ use std::task::{Context, Poll, ready};
 use std::time::Instant;
 
 use hyper::body::{Bytes, Frame, SizeHint};
+use retrograph_errors::ErrorCode;
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, Response};
 use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
 
 use crate::metrics::{End, Requests};
 use crate::traces;
-
-/// The header, or trailer, that says how a call ended.
-const STATUS: &str = "grpc-status";
 
 /// The body of an answer, watched up to its end.
 pub struct Observed {
@@ -51,18 +50,18 @@ impl Observed {
 
 impl Watch {
     fn look(&mut self, headers: &HeaderMap) {
-        if let Some(status) = headers.get(STATUS) {
-            self.end(Code::from_bytes(status.as_bytes()));
+        if let Some(status) = Status::from_header_map(headers) {
+            self.end(&status);
         }
     }
 
-    fn end(&mut self, code: Code) {
+    fn end(&mut self, status: &Status) {
         if std::mem::replace(&mut self.is_over, true) {
             return;
         }
-        self.requests.count(self.came.elapsed(), end_of(code));
+        self.requests.count(self.came.elapsed(), end_of(status));
         if let Some(span) = self.span.take() {
-            span.end(code);
+            span.end(status.code());
         }
     }
 }
@@ -70,13 +69,22 @@ impl Watch {
 impl Drop for Watch {
     fn drop(&mut self) {
         // Its client went away, or the server stops.
-        self.end(Code::Cancelled);
+        self.end(&Status::cancelled(""));
     }
 }
 
 /// How a call ended that has a status.
-const fn end_of(code: Code) -> End {
-    match code {
+fn end_of(status: &Status) -> End {
+    let is_mistake = || {
+        let named = status
+            .get_details_error_info()
+            .and_then(|mut info| info.metadata.remove("code"));
+        ErrorCode::ALL
+            .iter()
+            .any(|code| code.is_mistake_of_client() && named.as_deref() == Some(code.neo4j()))
+    };
+    match status.code() {
+        Code::Internal if is_mistake() => End::ClientError,
         Code::Ok => End::Done,
         Code::Unauthenticated | Code::PermissionDenied => End::Denied,
         Code::Aborted | Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded => {
@@ -108,7 +116,7 @@ impl hyper::body::Body for Observed {
                     self.watch.look(trailers);
                 }
             }
-            Some(Err(status)) => self.watch.end(status.code()),
+            Some(Err(status)) => self.watch.end(status),
             None => {}
         }
         Poll::Ready(frame)

@@ -43,6 +43,7 @@ impl End {
     pub fn of(code: ErrorCode) -> Self {
         match code.class() {
             _ if code.is_about_access() => Self::Denied,
+            _ if code.is_mistake_of_client() => Self::ClientError,
             Class::ClientError => Self::ClientError,
             Class::TransientError => Self::TransientError,
             Class::DatabaseError => Self::ServerError,
