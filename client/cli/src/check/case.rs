@@ -38,6 +38,9 @@ struct File {
     region: Option<String>,
     #[serde(default)]
     data: Vec<Data>,
+    /// The labels, types and properties that the data lacks on purpose.
+    #[serde(default)]
+    absent: Vec<String>,
     #[serde(default)]
     policies: Vec<PathBuf>,
     #[serde(default)]
@@ -139,7 +142,7 @@ pub(super) fn check(path: &Path, records: bool, checks: &mut Checks) -> Result<(
 
 /// The database before the case's own data. Its queries can read the files of the case, and none from the network.
 fn begin(file: &File, path: &Path) -> Result<Sandbox, Failure> {
-    let sandbox = match (&file.demo, &file.backup) {
+    let mut sandbox = match (&file.demo, &file.backup) {
         (None, None) => Sandbox::new(&file.graph)?,
         (Some(size), None) => Sandbox::filled(&file.graph, |data| {
             let (size, database) = (
@@ -163,6 +166,7 @@ fn begin(file: &File, path: &Path) -> Result<Sandbox, Failure> {
     let mut files = settings::of_files(Some(&path.with_file_name(".")))?;
     files.import_hosts = None;
     read_csv_from(sandbox.database(), &files)?;
+    sandbox.absent.clone_from(&file.absent);
     if let Some(region) = &file.region {
         sandbox.database().run_in_region(region)?;
     }

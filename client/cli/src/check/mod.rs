@@ -72,34 +72,16 @@ pub fn run(arguments: &CheckArguments) -> Result<(), Failure> {
     }
 }
 
-/// A folder if it is a case, or else those of its subfolders that are.
+/// The cases in a folder and below it.
 fn cases_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let is_case = |folder: &Path| {
-        [CASE, ADAPTER]
-            .iter()
-            .any(|file| folder.join(file).is_file())
-    };
-    if is_case(folder) {
-        return Ok(vec![folder.to_owned()]);
-    }
     if folder.is_file() {
         return Err(Failure::of(
             Kind::Usage,
             format!("{} is a file; name its folder", folder.display()),
         ));
     }
-    let entries = std::fs::read_dir(folder).map_err(|error| {
-        Failure::of(
-            Kind::Usage,
-            format!("cannot read the folder {}: {error}", folder.display()),
-        )
-    })?;
-    let mut cases = Vec::from_iter(
-        entries
-            .flatten()
-            .map(|entry| entry.path())
-            .filter(|path| is_case(path)),
-    );
+    let mut cases = Vec::new();
+    collect_cases(folder, &mut cases)?;
     cases.sort();
     match cases.is_empty() {
         true => Err(Failure::of(
@@ -111,6 +93,63 @@ fn cases_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
         )),
         false => Ok(cases),
     }
+}
+
+fn collect_cases(folder: &Path, cases: &mut Vec<PathBuf>) -> Result<(), Failure> {
+    let unreadable = |error| {
+        Failure::of(
+            Kind::Usage,
+            format!("cannot read the folder {}: {error}", folder.display()),
+        )
+    };
+    let is_case = |folder: &Path| {
+        [CASE, ADAPTER]
+            .iter()
+            .any(|file| folder.join(file).is_file())
+    };
+    if is_case(folder) {
+        cases.push(folder.to_owned());
+    }
+    for entry in std::fs::read_dir(folder).map_err(unreadable)? {
+        let entry = entry.map_err(unreadable)?;
+        let (name, path, kind) = (
+            entry.file_name(),
+            entry.path(),
+            entry.file_type().map_err(unreadable)?,
+        );
+        match name.to_string_lossy().as_ref() {
+            name if name.starts_with('.') || name == CASE || name == ADAPTER => {}
+            _ if kind.is_dir() => collect_cases(&path, cases)?,
+            // Links are not followed further, because they may form a loop.
+            _ if kind.is_symlink() && is_case(&path) => cases.push(path),
+            name if looks_like_case(&name.to_lowercase(), &path) => {
+                return Err(Failure::of(
+                    Kind::Usage,
+                    format!(
+                        "{} has checks that would not run; a case is a folder with a file named {CASE}",
+                        path.display()
+                    ),
+                ));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Whether a file with another name is meant as a case.
+fn looks_like_case(name: &str, path: &Path) -> bool {
+    let has_checks = || {
+        let table = crate::evidence::read_text(path)
+            .ok()
+            .and_then(|text| text.parse::<toml::Table>().ok());
+        table.is_some_and(|table| {
+            ["queries", "proofs", "budgets", "receipts"]
+                .iter()
+                .any(|key| table.get(*key).is_some_and(toml::Value::is_array))
+        })
+    };
+    [CASE, "cases.toml", ADAPTER].contains(&name) || name.contains(".toml") && has_checks()
 }
 
 fn checks_in(folder: &Path, records: bool) -> Result<Checks, Failure> {

@@ -60,6 +60,7 @@ impl Proof {
         if !roles.contains(&self.role) {
             return Err(Failure::new(format!("there is no role `{}`", self.role)));
         }
+        self.check_names(sandbox)?;
         let policies = texts(sandbox, "CALL policy.list() YIELD cedar")?;
         // Anybody can claim a purpose, so every string of a policy is tried as one.
         let claims = policies
@@ -195,6 +196,41 @@ impl Proof {
         Ok(Predicate::all(
             kind.into_iter().chain([may.traverse.clone()]).chain(action),
         ))
+    }
+
+    /// Refuses a name that the data does not have. What is proven about a misspelt name holds, and protects nothing.
+    fn check_names(&self, sandbox: &Sandbox) -> Result<(), Failure> {
+        let (catalog, given) = (
+            sandbox.graph().read_latest().catalog(),
+            self.given_properties(sandbox)?,
+        );
+        let keys = self
+            .property
+            .as_deref()
+            .into_iter()
+            .chain(given.iter().map(|(key, _)| &**key));
+        let mut unknown = (self
+            .label
+            .as_deref()
+            .filter(|name| catalog.label(name).is_none())
+            .map(|name| ("label", name))
+            .into_iter())
+        .chain(
+            self.r#type
+                .as_deref()
+                .filter(|name| catalog.relationship_type(name).is_none())
+                .map(|name| ("type", name)),
+        )
+        .chain(
+            keys.filter(|name| catalog.key(name).is_none())
+                .map(|name| ("property", name)),
+        );
+        match unknown.find(|(_, name)| !sandbox.absent.iter().any(|it| it == name)) {
+            Some((kind, name)) => Err(Failure::new(format!(
+                "nothing has ever had the {kind} `{name}`; list it under `absent` if that is meant"
+            ))),
+            None => Ok(()),
+        }
     }
 
     fn given_properties(&self, sandbox: &Sandbox) -> Result<Vec<(Arc<str>, Value)>, Failure> {

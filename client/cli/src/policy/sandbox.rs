@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_budgets::Budgets;
+use retrograph_cypher::Detail;
 use retrograph_cypher::ast::{AdministrationCommand, NameOrParameter, PolicyChange, StatementBody};
 use retrograph_cypher::ast::{ExpressionKind, Literal};
 use retrograph_cypher::split_statements;
@@ -31,6 +32,8 @@ pub struct Sandbox {
     authenticator: Arc<Authenticator>,
     graph: Arc<Graph>,
     name: Arc<str>,
+    /// The labels, types and properties that the data lacks on purpose.
+    pub absent: Vec<String>,
     // It is removed after the database is closed.
     folder: TempDir,
 }
@@ -88,6 +91,7 @@ impl Sandbox {
             graph: database.graph(name)?,
             name: database.graph_name(name),
             authenticator,
+            absent: Vec::new(),
             folder,
         })
     }
@@ -128,6 +132,33 @@ impl Sandbox {
             &mut rows,
         )?;
         Ok(rows)
+    }
+
+    /// Why a statement would check nothing: it reads a label, a type or a property that the data does not have. A statement that
+    /// cannot be planned is left to its run.
+    pub fn unknown_name_in(&self, text: &str) -> Option<String> {
+        let (text, options) = (format!("EXPLAIN {text}"), RunOptions::default());
+        let planned = self.database().engine().run(
+            &self.graph,
+            &text,
+            &Parameters::new(),
+            &options,
+            &mut Collected::default(),
+        );
+        let notifications = planned.ok()?.notifications;
+        let unknown = notifications.iter().map(|it| &it.diagnostic).find(|it| {
+            matches!(
+                it.detail,
+                Detail::UnknownLabel | Detail::UnknownRelationshipType | Detail::UnknownPropertyKey
+            ) && !self
+                .absent
+                .iter()
+                .any(|name| it.message.contains(&format!("`{name}`")))
+        })?;
+        Some(format!(
+            "{}; list it under `absent` if that is meant",
+            unknown.message
+        ))
     }
 
     /// What decides for a user on the graph.

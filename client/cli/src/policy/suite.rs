@@ -26,6 +26,9 @@ struct File {
     policies: Vec<PathBuf>,
     #[serde(default)]
     data: String,
+    /// The labels, types and properties that the data lacks on purpose.
+    #[serde(default)]
+    absent: Vec<String>,
     #[serde(default)]
     users: BTreeMap<String, User>,
     #[serde(default)]
@@ -85,7 +88,8 @@ impl Suite {
             .iter()
             .try_for_each(Case::validate)
             .map_err(|reason| wrong(&reason))?;
-        let sandbox = Sandbox::new(&file.graph)?;
+        let mut sandbox = Sandbox::new(&file.graph)?;
+        sandbox.absent = file.absent;
         if let Some(region) = &file.region {
             sandbox.database().run_in_region(region)?;
         }
@@ -207,6 +211,9 @@ impl Case {
 
     /// Runs it. Returns what came of it if that is not what it expects.
     pub fn run(&self, sandbox: &Sandbox) -> Result<Option<String>, Failure> {
+        if let Some(unknown) = sandbox.unknown_name_in(&self.query) {
+            return Ok(Some(unknown));
+        }
         let answer = sandbox.ask_with(
             self.user.as_deref(),
             self.purpose.as_deref(),
