@@ -78,6 +78,9 @@ impl File {
             let sections = texts(item)
                 .and_then(|names| names.into_iter().map(|(name, _)| section(name)).collect());
             file.sections = sections.map_err(|error| file.wrong(item.span(), &message(&error)))?;
+        } else {
+            file.sections
+                .retain(|section| document.contains_key(section));
         }
         Reader {
             database,

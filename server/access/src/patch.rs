@@ -7,19 +7,16 @@ use retrograph_graph::value::Value;
 use toml_edit::{Array, DocumentMut, Item, Table, TableLike};
 
 use crate::file::{File, MANAGES};
-use crate::rule::{Form, Rule, Rules, SECTIONS, changes};
+use crate::rule::{Form, Rule, Rules, changes};
 use crate::setting::instant;
 use crate::{failed, refused};
 
 /// The text of a file without rules that is about some sections.
 pub(crate) fn empty(sections: &[&str]) -> String {
-    match SECTIONS.iter().all(|section| sections.contains(section)) {
-        true => String::new(),
-        false => format!(
-            "{MANAGES} = {}\n",
-            Array::from_iter(sections.iter().copied())
-        ),
-    }
+    format!(
+        "{MANAGES} = {}\n",
+        Array::from_iter(sections.iter().copied())
+    )
 }
 
 /// The text of a file after it has been changed to have other rules.
