@@ -45,8 +45,9 @@ impl Forecast<'_, '_, '_> {
         let mut warnings = Vec::new();
         for (tenant, hours) in totals {
             let rise = |step: &Step| {
+                // Denials are counted by the hour, and those of the change's own hour may have come before it.
                 let (hour, first) = (
-                    hour_of(step.time),
+                    hour_of(step.time) + HOUR,
                     hours.keys().next().copied().unwrap_or_default(),
                 );
                 let denied = |from, to| {
@@ -72,12 +73,20 @@ impl Forecast<'_, '_, '_> {
             if let Some((step, (before, after))) = rising
                 .max_by(|(_, one), (_, other)| (one.1 - one.0).total_cmp(&(other.1 - other.0)))
             {
+                let which = match steps
+                    .iter()
+                    .filter(|other| hour_of(other.time) == hour_of(step.time))
+                    .count()
+                {
+                    1 => "a change".to_owned(),
+                    count => format!("this or another of {count} changes"),
+                };
                 warnings.push(Warning {
                     time: self.now,
                     tenant: Some(tenant.into()),
                     kind: Risk::Denials,
                     subject: format!("policy version {}", step.version),
-                    reason: format!("denials rose from {before:.1} to {after:.1} an hour after a change of access on {}", date(step.time.0)),
+                    reason: format!("denials rose from {before:.1} to {after:.1} an hour after {which} of access on {}", date(step.time.0)),
                     fix: None,
                 });
             }
