@@ -110,6 +110,7 @@ fn read_rules(text: &str) -> anyhow::Result<RuleSettings> {
             lowers_thresholds: lowered.parse()?,
             takes_last_order: last.parse()?,
             spills_early: spills.parse()?,
+            hides_indexes: false,
             node_doublings: nodes.parse()?,
             relationship_doublings: relationships.parse()?,
         },

@@ -411,6 +411,7 @@ pub(crate) fn some_rules(generator: &mut Generator) -> RuleSettings {
         lowers_thresholds: generator.chance(3, 4),
         takes_last_order: generator.chance(1, 5),
         spills_early: generator.chance(1, 4),
+        hides_indexes: false,
         node_doublings,
         relationship_doublings,
     };

@@ -154,6 +154,10 @@ impl Authorizer for Authorised {
     fn rights(&self) -> Rights {
         self.0.rights()
     }
+
+    fn may_audit(&self, database: &str) -> bool {
+        self.0.may_audit(database)
+    }
 }
 
 impl Replay<'_, '_> {
@@ -182,7 +186,7 @@ impl Replay<'_, '_> {
             if caller.is_some_and(|caller| caller.is_restricted_on(&name)) {
                 continue;
             }
-            let graph = match self.database.graph(&name) {
+            let graph = match self.database.current_graph(&name) {
                 Err(DatabaseError::Elsewhere { .. }) => {
                     impact.elsewhere.push(Value::String(shown));
                     continue;
@@ -285,6 +289,7 @@ impl Replay<'_, '_> {
             valid_at: request.valid_at,
             now: Some(request.now),
             is_anew: true,
+            is_stated: true,
             cancel: (self.context.ending)().cancel,
             timeout: Some(REQUEST_TIME),
             origin: Origin {

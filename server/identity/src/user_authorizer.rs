@@ -221,8 +221,8 @@ impl UserAuthorizer {
         !found.is_some_and(|found| found.is_standby) || self.rights().administers
     }
 
-    fn has_private(&self) -> bool {
-        self.decide(&[Action::Private])
+    fn is_allowed(&self, action: Action) -> bool {
+        self.decide(&[action])
             .is_ok_and(|decision| decision.is_allowed())
     }
 
@@ -322,7 +322,7 @@ impl UserAuthorizer {
 
     /// Whether a user who may not read the graph can run statements on it that need only a login.
     fn takes_logins(&self) -> bool {
-        &*self.graph == SYSTEM || self.has_private()
+        &*self.graph == SYSTEM || self.is_allowed(Action::Private)
     }
 
     fn decide_text(&self, text: &str) -> Result<(), Refusal> {
@@ -457,17 +457,24 @@ impl Authorizer for UserAuthorizer {
 
     fn may_see(&self, database: &str) -> bool {
         let graph = self.on(database);
-        let may = |action| matches!(graph.decide(&[action]), Ok(Decision::Allow));
+        let may = |action| graph.is_allowed(action);
         Action::ALL.into_iter().any(may) && graph.may_name_graph()
     }
 
     fn rights(&self) -> Rights {
         let everywhere = self.on(EVERY_GRAPH);
-        let may = |action| matches!(everywhere.decide(&[action]), Ok(Decision::Allow));
+        let may = |action| everywhere.is_allowed(action);
         let administers = may(Action::Admin);
+        let audits = administers || may(Action::Audit);
         Rights {
             administers,
-            audits: administers || may(Action::Audit),
+            audits,
+            audits_graph: administers || audits && self.is_allowed(Action::Audit),
         }
+    }
+
+    fn may_audit(&self, database: &str) -> bool {
+        let rights = self.rights();
+        rights.administers || rights.audits && self.on(database).is_allowed(Action::Audit)
     }
 }

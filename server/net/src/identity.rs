@@ -91,6 +91,62 @@ pub(crate) enum Recognition {
 }
 
 impl Identity {
+    /// Whom a tool acts as in place of an administrator: a reader of one graph, who may also be its editor. Anybody else stays
+    /// who they are.
+    pub(crate) fn as_tool(&self, graph: &str, is_read_only: bool) -> Result<Option<Self>, Failure> {
+        let Self::User {
+            principal,
+            directory,
+        } = self
+        else {
+            return Ok(None);
+        };
+        if !principal.is_operator {
+            return Ok(None);
+        }
+        let roles = if is_read_only {
+            &["reader"][..]
+        } else {
+            &["reader", "editor"]
+        };
+        let principal = Principal {
+            id: format!("mcp-{}", principal.id).into(),
+            name: format!("{} (mcp)", principal.name).into(),
+            tenant: directory
+                .tenant_of(graph)
+                .map_err(|error| undecided(&error))?,
+            is_operator: false,
+            proof: Proof::Token {
+                issuer: "mcp".into(),
+                roles: Some(roles.iter().map(|role| Arc::from(*role)).collect()),
+                claims: "{}".into(),
+            },
+            ..principal.clone()
+        };
+        let directory = Arc::clone(directory);
+        Ok(Some(Self::User {
+            principal,
+            directory,
+        }))
+    }
+
+    /// Whether they read who did what in a graph.
+    pub(crate) fn may_audit(&self, graph: &Arc<str>) -> bool {
+        self.authorizer(graph).is_none_or(|it| it.may_audit(graph))
+    }
+
+    /// The tenant of a user who is not stored, because their token states their roles.
+    pub(crate) fn unlisted_tenant(&self) -> Option<Arc<str>> {
+        match self {
+            Self::User { principal, .. }
+                if matches!(principal.proof, Proof::Token { roles: Some(_), .. }) =>
+            {
+                Some(Arc::clone(&principal.tenant))
+            }
+            _ => None,
+        }
+    }
+
     /// What another member is told of it.
     pub(crate) fn recognised(&self) -> Result<Recognised, Failure> {
         let principal = match self {

@@ -314,6 +314,7 @@ impl Target {
                 client_address: Some(Arc::clone(&caller.peer)),
                 protocol: Some(caller.protocol.into()),
                 metadata: terms.metadata,
+                tenant: identity.unlisted_tenant(),
             },
             authorizer: authorizer.map(|authorizer| Arc::new(authorizer) as _),
             tickets: Some(Arc::clone(&client) as _),

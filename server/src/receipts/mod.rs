@@ -37,8 +37,8 @@ use retrograph_cypher::Concealed;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_engine::{
-    Engine, OpenTransaction, Parameters, QueryError, Repeats, RowSink, RunOptions, RuntimeError,
-    RuntimeKind, SpendSlot, Summary,
+    Engine, OpenTransaction, Parameters, QueryError, RowSink, RunOptions, RuntimeError,
+    RuntimeKind, Source, SpendSlot, Summary,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -385,11 +385,16 @@ impl Database {
         };
         // What a transaction reads after it has written is of no version.
         let is_own = matches!(scope, Scope::Within(transaction) if transaction.has_written());
-        let plan = match summary.repeats {
-            Repeats::Never => Plan::NotReplayable,
-            _ if is_own || stripped.is_some() => Plan::NotReplayable,
-            Repeats::Always if !summary.drawn.has_clock() => Plan::Deterministic,
-            Repeats::Always | Repeats::WithSamePlan => Plan::Pinned,
+        let plan = if !summary.is_replayable
+            || summary.drawn.has(Source::Present)
+            || is_own
+            || stripped.is_some()
+        {
+            Plan::NotReplayable
+        } else if summary.drawn.has_clock() || summary.names_time || summary.answers.is_some() {
+            Plan::Pinned
+        } else {
+            Plan::Deterministic
         };
         let flags = [
             (pins::OBSERVED, graph.is_time_observed(version)?),

@@ -105,6 +105,7 @@ impl Authorizer for RecordedPolicy {
         Rights {
             administers: true,
             audits: true,
+            audits_graph: true,
         }
     }
 }

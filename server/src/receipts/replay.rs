@@ -6,6 +6,7 @@ use std::sync::Arc;
 use retrograph_cypher::Detail;
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::functions::Ending;
+use retrograph_engine::plan::corrected::Corrected;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{
     AsOf, Circumstances, Collected, Control, Drawn, Origin, Output, QueryError, RowSink,
@@ -196,7 +197,11 @@ impl Database {
             differences: Vec::new(),
         };
         let asking = match Asking::new(self, graph, statement, opening, replayer) {
-            Err(ReplayError::Once) => return Ok(not_replayable),
+            Err(ReplayError::Once) => {
+                return self
+                    .check_semantics_of_write(graph, statement, opening)
+                    .map(|()| not_replayable);
+            }
             asking => asking?,
         };
         if against.is_some() && asking.options.spend.is_some() {
@@ -232,6 +237,12 @@ impl Database {
             );
             differences.extend(missing(&before.rows, &other.rows, false));
             differences.extend(missing(&other.rows, &before.rows, true));
+            if differences.is_empty() && other.drawn.has(Source::NamedVersion) {
+                let message = "the query fixes a version in a subquery, a range or an argument, so it cannot be compared with another version";
+                return Err(
+                    QueryError::from(retrograph_engine::RuntimeError::argument(message)).into(),
+                );
+            }
         }
         Ok(Replay {
             verdict: if fits {
@@ -242,6 +253,32 @@ impl Database {
             columns: again.columns,
             differences,
         })
+    }
+
+    /// A write is never run again, but its receipt says so if the same statement writes something else today.
+    fn check_semantics_of_write(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+    ) -> Result<(), ReplayError> {
+        let trailer = Pins::of(opening)
+            .ok()
+            .flatten()
+            .and_then(|pins| pins.trailer);
+        let semantics = trailer.map_or(0, |trailer| trailer.semantics);
+        let is_corrected = statement.is_complete
+            && semantics < Corrected::SetItems.since()
+            && self
+                .engine()
+                .corrected_forms(graph, &opening.text, semantics)
+                .is_ok_and(|forms| forms.contains(&Corrected::SetItems));
+        match is_corrected {
+            true => Err(ReplayError::OtherSemantics(corrected_since(&[
+                Corrected::SetItems,
+            ]))),
+            false => Ok(()),
+        }
     }
 
     /// The answer of a receipt, with its rows in no particular order; `None` if its version now gives another answer. The
@@ -321,6 +358,9 @@ impl Database {
     }
 }
 
+/// The first semantics whose answers do not depend on their plans. Earlier receipts are planned as they were recorded.
+const PLAN_INDEPENDENT_SINCE: u8 = 2;
+
 /// The query of a receipt, ready to be run again.
 struct Asking<'a> {
     database: &'a Database,
@@ -389,6 +429,10 @@ impl<'a> Asking<'a> {
                 ..Origin::default()
             },
             is_anew: true,
+            is_stated: pins
+                .as_ref()
+                .and_then(|pins| pins.trailer.as_ref())
+                .is_some_and(|it| it.semantics >= PLAN_INDEPENDENT_SINCE),
             subjects: graph.has_personal_properties().then(Arc::default),
             spend: super::spend::replaying(statement, opening),
             drops_failing_rows: true,
@@ -483,6 +527,7 @@ impl<'a> Asking<'a> {
                 last: Version::MAX,
                 ..it
             }),
+            overrides_version: true,
             drops_failing_rows: version.0 == self.statement.version,
             ..self.options.clone()
         })
@@ -508,6 +553,7 @@ impl<'a> Asking<'a> {
             Err(ReplayError::Query(QueryError::Compile(wrong))) => {
                 wrong.detail == Detail::TimeBeforeHistory
             }
+            Err(ReplayError::Query(QueryError::Graph(GraphError::BeforeHorizon { .. }))) => true,
             Err(ReplayError::Query(QueryError::Runtime(_))) => false,
             Err(_) => return None,
         };
@@ -522,17 +568,17 @@ impl<'a> Asking<'a> {
                 horizon,
             }));
         }
-        let reason = match trailer.map(|trailer| trailer.semantics) {
-            Some(SEMANTICS) => return None,
-            Some(_) => "it is a later one".to_owned(),
-            None if has_drawn(Source::TransactionTime) => return Some(ReplayError::Once),
-            None => match self
-                .database
-                .engine()
-                .corrected_forms(self.graph, &self.opening.text)
-            {
+        let reason = match trailer.map_or(0, |trailer| trailer.semantics) {
+            SEMANTICS => return None,
+            later if later > SEMANTICS => "it is a later one".to_owned(),
+            0 if has_drawn(Source::TransactionTime) => return Some(ReplayError::Once),
+            earlier => match self.database.engine().corrected_forms(
+                self.graph,
+                &self.opening.text,
+                earlier,
+            ) {
                 Ok(forms) if forms.is_empty() => return None,
-                Ok(forms) => format!("{} have been corrected since", forms.join(" and ")),
+                Ok(forms) => corrected_since(&forms),
                 Err(error) => format!("the query is refused now ({error})"),
             },
         };
@@ -607,6 +653,13 @@ impl<'a> Asking<'a> {
             wanted.and_then(|row| tree.prove(&row, which)),
         ))
     }
+}
+
+fn corrected_since(forms: &[Corrected]) -> String {
+    format!(
+        "{} have been corrected since",
+        Vec::from_iter(forms.iter().map(|form| form.name())).join(" and ")
+    )
 }
 
 /// The rows of one answer that another has less often.

@@ -6,6 +6,10 @@
 
 use std::io;
 use std::thread::{self, Builder, JoinHandle};
+use std::time::{Duration, Instant};
+
+/// How long a stop waits for threads that talk to another service.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Starts a thread under a name that tools show.
 ///
@@ -16,6 +20,22 @@ pub fn start<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> io::Result<JoinHandle<T>> {
     Builder::new().name(name.to_owned()).spawn(work)
+}
+
+/// Waits a few seconds for threads that were told to end. Those that wait for a silent service are left to end with the
+/// process. Returns whether all have ended.
+pub fn join_or_leave<T>(threads: impl IntoIterator<Item = JoinHandle<T>>) -> bool {
+    let (begun, mut threads) = (Instant::now(), Vec::from_iter(threads));
+    loop {
+        for thread in threads.extract_if(.., |thread| thread.is_finished()) {
+            // A thread that has panicked has said so.
+            let _ = thread.join();
+        }
+        if threads.is_empty() || begun.elapsed() > STOP_PATIENCE {
+            return threads.is_empty();
+        }
+        thread::sleep(Duration::from_millis(2));
+    }
 }
 
 /// What comes of two jobs, of which a thread of its own does the first. If the system starts none, they are done in turn.

@@ -6,6 +6,8 @@
 
 use std::sync::Arc;
 
+use retrograph_ledger::LedgerError;
+
 use crate::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
 use crate::store::encoding::{DecodeError, EncodeError};
 use crate::store::kv::StoreError;
@@ -310,6 +312,14 @@ pub enum GraphError {
 }
 
 impl GraphError {
+    /// A failure of the store, such as a full disk, is no corruption of the ledger.
+    pub(crate) fn of_ledger(error: LedgerError<StoreError>) -> Self {
+        match error {
+            LedgerError::Store { source, .. } => source.into(),
+            error => Self::corrupt("ledger tiles", error),
+        }
+    }
+
     /// Says that something stored is not what was written.
     pub fn corrupt(what: impl Into<String>, detail: impl ToString) -> Self {
         Self::Corrupt {

@@ -338,11 +338,17 @@ impl Graph {
     pub fn resolve(&self, time: SystemTime) -> Result<Version, GraphError> {
         let closed_to = self.applied().time;
         if time > closed_to {
-            let not_leading = || GraphError::FutureInstant {
-                time,
-                closed: closed_to,
-            };
             let latest = self.options.clock.now().0.saturating_add(CLOCK_OFFSET_MAX);
+            // In a cluster, another leader can close an instant that has passed.
+            let not_leading = || match self.options.closer.is_some() && time.0 <= latest {
+                true => GraphError::NotCaughtUp {
+                    reason: "the leader of the graph is changing".into(),
+                },
+                false => GraphError::FutureInstant {
+                    time,
+                    closed: closed_to,
+                },
+            };
             if let Some(close) = &self.options.closer
                 && !self.is_leading()
                 && time.0 <= latest
@@ -457,11 +463,15 @@ impl Graph {
         mut visit: impl FnMut(Version, JobStep),
     ) -> Result<(), GraphError> {
         let replica = self.replica();
-        let prefix = job_step_prefix();
+        // A commit writes its rows before its version is published.
+        let (latest, prefix) = (replica.latest(), job_step_prefix());
         let end = prefix_end(&prefix);
         let mut rows = replica.store.scan(Family::Meta, &prefix, &end, false)?;
         while rows.valid() {
             let version = version_in(rows.key(), 1).unwrap_or_default();
+            if version > latest {
+                break;
+            }
             visit(version, read_job_step(rows.value())?);
             rows.next();
         }

@@ -80,4 +80,4 @@ pub use value::column;
 pub use value::column::{Bitmap, Column, IntegerSum, NULL_CODE};
 pub use value::condition::{Condition, Filter};
 pub use value::curve::PointBox;
-pub use view::{ASSUMED_NODES, ASSUMED_NODES_OF_LABEL, Commits};
+pub use view::{ASSUMED_NODES, ASSUMED_NODES_OF_LABEL, Commits, DroppedRows};

@@ -181,8 +181,8 @@ details! {
     UnknownRelationshipType = "W0102", SyntaxError, CompileTime;
     /// No node or relationship has ever had the property.
     UnknownPropertyKey = "W0103", SyntaxError, CompileTime;
-    /// An item of `SET` reads a property that an earlier item has written.
-    SetReadsOwnWrite = "W0104", SyntaxError, CompileTime;
+    /// A private answer counts only some of the rows of each unit.
+    ContributionsLimited = "W0105", SyntaxError, CompileTime;
 }
 
 impl fmt::Display for Detail {

@@ -136,6 +136,18 @@ pub fn compare(left: &Value, right: &Value) -> Option<Option<Ordering>> {
             }
             Some(Some(a.len().cmp(&b.len())))
         }
+        (Value::Map(a), Value::Map(b)) if a.len() == b.len() && a.keys().eq(b.keys()) => compare(
+            &Value::List(a.values().cloned().collect()),
+            &Value::List(b.values().cloned().collect()),
+        ),
+        (Value::Map(a), Value::Map(b)) => Some(Some(
+            a.len().cmp(&b.len()).then_with(|| a.keys().cmp(b.keys())),
+        )),
+        (Value::Node(_) | Value::Relationship(_) | Value::Path(_), _)
+            if rank(left) == rank(right) =>
+        {
+            Some(Some(order(left, right)))
+        }
         (Value::Date(a), Value::Date(b)) => Some(Some(a.epoch_day.cmp(&b.epoch_day))),
         (
             Value::LocalTime(_) | Value::Time(_) | Value::LocalDateTime(_) | Value::DateTime(_),

@@ -271,6 +271,8 @@ impl Evaluator<'_> {
     }
 
     fn set_items(&mut self, items: &[SetItem], row: &Row) -> Evaluated<()> {
+        // All items are computed before the first is written.
+        let (mut changes, mut added) = (Vec::new(), Vec::new());
         for item in items {
             self.step()?;
             match &item.kind {
@@ -281,7 +283,7 @@ impl Evaluator<'_> {
                 } => {
                     let (subject, value) = (self.eval(subject, row)?, self.eval(value, row)?);
                     let map = Properties::from([(key.name.clone(), value)]);
-                    self.change(&subject, &map, false)?;
+                    changes.push((subject, map, false));
                 }
                 SetItemKind::Replace { variable, value }
                 | SetItemKind::Merge { variable, value } => {
@@ -301,14 +303,14 @@ impl Evaluator<'_> {
                         value => value,
                     };
                     match self.properties(&value) {
-                        Some(map) => self.change(&subject, &map, replaces)?,
+                        Some(map) => changes.push((subject, map, replaces)),
                         None => self.is_tainted = true,
                     }
                 }
                 SetItemKind::Labels { variable, labels } => {
                     if let Some(labels) = self.label_names(labels, row)? {
                         let subject = row.get(&variable.name);
-                        self.change_labels(subject, |node| node.labels.extend(labels));
+                        added.push((subject, labels));
                     }
                 }
                 SetItemKind::Dynamic {
@@ -320,10 +322,16 @@ impl Evaluator<'_> {
                     let (key, value) = (self.key_of(key, row)?, self.eval(value, row)?);
                     if let Some(key) = key {
                         let map = Properties::from([(key, value)]);
-                        self.change(&subject, &map, false)?;
+                        changes.push((subject, map, false));
                     }
                 }
             }
+        }
+        for (subject, map, replaces) in changes {
+            self.change(&subject, &map, replaces)?;
+        }
+        for (subject, labels) in added {
+            self.change_labels(subject, |node| node.labels.extend(labels));
         }
         Ok(())
     }

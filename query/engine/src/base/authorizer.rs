@@ -128,8 +128,10 @@ pub enum Refusal {
 pub struct Rights {
     /// Whether they see and end what others run, and administer.
     pub administers: bool,
-    /// Whether they read who did what.
+    /// Whether they read who did what in their own tenant.
     pub audits: bool,
+    /// Whether they also do so for the graph of the statement, which may be another tenant's.
+    pub audits_graph: bool,
 }
 
 /// Decides for one caller on one graph.
@@ -164,6 +166,11 @@ pub trait Authorizer: Any + Debug + Send + Sync {
 
     /// Whether the caller is told that there is a database.
     fn may_see(&self, database: &str) -> bool;
+
+    /// Whether the caller reads who did what in a database.
+    fn may_audit(&self, _database: &str) -> bool {
+        self.rights().audits
+    }
 
     /// What the caller may do beside.
     fn rights(&self) -> Rights;

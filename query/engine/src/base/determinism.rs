@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
+use parking_lot::Mutex;
+use retrograph_cypher::{Detail, Diagnostic, Span};
 use retrograph_graph::ids::Version;
 
 use super::private::SpendSlot;
@@ -30,6 +32,10 @@ pub enum Source {
     TransactionTime = 2,
     /// All history that is kept, which depends on the horizon.
     AllHistory = 4,
+    /// Something of today that the version does not have, such as the present name of a user.
+    Present = 8,
+    /// A version that a subquery, a range or an argument names.
+    NamedVersion = 16,
 }
 
 /// The sources that a run has drawn on, on any of its threads.
@@ -37,13 +43,31 @@ pub enum Source {
 pub struct Drawn {
     sources: AtomicU8,
     spend: Option<SpendSlot>,
+    /// What procedures have remarked on the run.
+    remarks: Mutex<Vec<Diagnostic>>,
 }
 
 impl Drawn {
     /// For a run that may draw on a privacy budget, if it has a slot for the record.
     pub(crate) fn new(spend: Option<SpendSlot>) -> Self {
         let sources = AtomicU8::new(0);
-        Self { sources, spend }
+        Self {
+            sources,
+            spend,
+            remarks: Mutex::default(),
+        }
+    }
+
+    /// Adds a notification to the summary of the run, unless it has that one already.
+    pub fn remark(&self, detail: Detail, message: String) {
+        let mut remarks = self.remarks.lock();
+        if remarks.iter().all(|known| known.message != message) {
+            remarks.push(Diagnostic::warning(detail, Span::default(), message));
+        }
+    }
+
+    pub(crate) fn take_remarks(&self) -> Vec<Diagnostic> {
+        std::mem::take(&mut self.remarks.lock())
     }
 
     /// Where the run records what it spends of a privacy budget. Without a slot it must spend nothing.
@@ -76,6 +100,7 @@ impl Clone for Drawn {
         Self {
             sources: AtomicU8::new(self.sources.load(Ordering::Relaxed)),
             spend: self.spend.clone(),
+            remarks: Mutex::default(),
         }
     }
 }

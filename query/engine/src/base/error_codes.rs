@@ -114,7 +114,9 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
             ErrorCode::Unavailable
         }
         // Who tries again finds out what became of the graph.
-        GraphError::NotCaughtUp { .. } | GraphError::Gone(_) => ErrorCode::Unavailable,
+        GraphError::NotCaughtUp { .. } | GraphError::NotClosed { .. } | GraphError::Gone(_) => {
+            ErrorCode::Unavailable
+        }
         _ => ErrorCode::Internal,
     }
 }

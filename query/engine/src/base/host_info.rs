@@ -17,6 +17,8 @@ use retrograph_graph::value::Value;
 pub struct Origin {
     /// The name of the user; who commits if absent.
     pub user: Option<Arc<str>>,
+    /// The tenant of a user who is not stored, and whom a receipt therefore has to name.
+    pub tenant: Option<Arc<str>>,
     /// The name of the graph, as the caller knows it.
     pub database: Option<Arc<str>>,
     /// The connection it came over.
@@ -51,12 +53,29 @@ pub struct Caller {
     pub on_behalf_of: Option<Arc<str>>,
     /// Whether they see and end only what they run themselves.
     pub is_confined: bool,
-    /// Whether they read who did what.
+    /// Whether the statement comes from a tool, which is told of no other graph.
+    pub is_tool: bool,
+    /// Whether they read who did what in their own tenant.
     pub is_auditor: bool,
+    /// Whether they also do so for the graph of the statement.
+    pub is_graph_auditor: bool,
     /// Decides which databases they are told of; all if absent.
     pub authorizer: Option<Arc<dyn Authorizer>>,
     /// Where the run comes from.
     pub origin: Origin,
+}
+
+impl Caller {
+    /// Whether they read who did what in a graph.
+    #[must_use]
+    pub fn audits(&self, graph: &str) -> bool {
+        !self.is_confined
+            || self.is_auditor
+                && self
+                    .authorizer
+                    .as_ref()
+                    .is_none_or(|it| it.may_audit(graph))
+    }
 }
 
 /// A database that the program has.
@@ -147,6 +166,19 @@ pub trait HostInfo: Send + Sync {
     /// # Errors
     /// The users cannot be read.
     fn user_name(&self, _actor: &str) -> Result<Option<Arc<str>>, Unreadable> {
+        Ok(None)
+    }
+
+    /// The name of a policy of a graph that tests a property of the elements with one of some labels or types.
+    ///
+    /// # Errors
+    /// The policies cannot be read.
+    fn policy_testing(
+        &self,
+        _graph: &str,
+        _names: &[Arc<str>],
+        _key: &str,
+    ) -> Result<Option<Arc<str>>, Unreadable> {
         Ok(None)
     }
 }

@@ -41,6 +41,8 @@ pub struct Needs {
     pub effect: Effect,
     /// Whether an administration leaves the graph `system` alone, so that the leader of any graph can do it.
     pub is_local: bool,
+    /// Whether the rows follow from the arguments and the state that is read, so that a receipt can be replayed.
+    pub is_of_state: bool,
 }
 
 impl Needs {
@@ -59,6 +61,15 @@ impl Needs {
     /// Changes what concerns all tenants.
     pub const ADMINISTER: Self = Self::new(Right::Admin, Effect::Administration);
 
+    /// The same declaration for a procedure whose rows follow from its arguments and the state.
+    #[must_use]
+    pub const fn of_state(self) -> Self {
+        Self {
+            is_of_state: true,
+            ..self
+        }
+    }
+
     /// Any other combination.
     #[must_use]
     pub const fn new(right: Right, effect: Effect) -> Self {
@@ -66,6 +77,7 @@ impl Needs {
             right,
             effect,
             is_local: false,
+            is_of_state: false,
         }
     }
 
@@ -76,6 +88,7 @@ impl Needs {
             right,
             effect: Effect::Administration,
             is_local: true,
+            is_of_state: false,
         }
     }
 

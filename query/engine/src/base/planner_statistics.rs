@@ -64,6 +64,8 @@ pub struct Answers {
     pub(crate) edition: Edition,
     /// The rules of the planner that were switched off.
     pub(crate) disabled: RuleSet,
+    /// Whether the answer gets a receipt, and so must not depend on the plan. This is not encoded.
+    pub(crate) is_stated: bool,
 }
 
 impl Answers {
@@ -291,6 +293,7 @@ mod tests {
     #[test]
     fn answers_keep_their_bytes() {
         let answers = Answers {
+            is_stated: false,
             nodes: [(None, 300), (Some(LabelId(0)), 7)].into(),
             relationships: [(Some(TypeId(4)), 9)].into(),
             shares: [

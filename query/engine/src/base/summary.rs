@@ -182,6 +182,8 @@ pub struct Summary {
     pub valid_at: Option<SystemTime>,
     /// How far another run gives the same answer.
     pub repeats: Repeats,
+    /// Whether a run for a receipt can be repeated. Unlike `repeats`, this holds for procedures that only read the state.
+    pub is_replayable: bool,
     /// What another run has to be told to give the same answer.
     pub circumstances: Circumstances,
     /// What the answer has drawn on beside the state.

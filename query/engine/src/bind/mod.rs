@@ -47,7 +47,9 @@ use crate::functions::{Procedure, Procedures};
 use crate::optimize::join_order::OtherOrder;
 use crate::optimize::passes;
 use crate::plan::corrected::{self, Corrected};
+use crate::plan::determinism;
 use crate::plan::expression::{KeyToken, LabelToken, Token, TypeToken};
+use crate::plan::operator::SortKey;
 use crate::plan::schema::{NameKind, Schema};
 use crate::plan::slots::Earlier;
 use crate::plan::{Expression, Operator, Pipeline, Plan, Slot, Step, ViewClause};
@@ -62,6 +64,10 @@ pub struct Compiled {
     pub rules: RuleSet,
     /// What is probably not as meant.
     pub warnings: Vec<Diagnostic>,
+    /// For an answer that gets a receipt: whether it follows from the state that is read.
+    pub is_replayable: bool,
+    /// For such an answer: whether it would depend on the plan, so that it needs the [fixed one](crate::plan::fixed_schema).
+    pub needs_fixed_plan: bool,
 }
 
 /// Compiles a statement against the names, indexes and counts of a graph.
@@ -210,11 +216,22 @@ fn compile_in(
         slot_names: binder.slots,
     };
     corrected::find(&mut plan.pipeline, &mut plan.corrected);
+    let (answer, chooses_within) = match binder.schema.is_stated() {
+        true => determinism::of_answer(&plan.pipeline),
+        false => (Repeats::Never, false),
+    };
+    let needs_fixed_plan = answer == Repeats::WithSamePlan
+        && (chooses_within
+            || binder.follows_plan
+            || !determinism::is_flat(statement)
+            || plan.corrected.contains(&Corrected::SeveralTimes));
     passes::finish(&mut plan, &binder.rules, binder.schema);
     Ok(Compiled {
         plan,
         rules: binder.rules.applied(),
         warnings: notifications::first_of_each_kind(binder.warnings),
+        is_replayable: answer != Repeats::Never,
+        needs_fixed_plan,
     })
 }
 
@@ -240,6 +257,10 @@ struct Steps {
     steps: Vec<Step>,
     rows: f64,
     matches: Option<Box<match_merging::Consecutive>>,
+    /// For an answer that gets a receipt: the slots that tell apart rows whose order the plan decides.
+    unordered: Vec<Slot>,
+    /// Whether the query has given the rows an order.
+    has_order: bool,
 }
 
 impl Steps {
@@ -254,7 +275,18 @@ impl Steps {
             steps: vec![step],
             rows,
             matches: None,
+            unordered: Vec::new(),
+            has_order: false,
         }
+    }
+
+    /// The keys that settle the order which the plan has left open. Elements are ordered by their ids.
+    fn take_tie_breakers(&mut self) -> Vec<SortKey> {
+        let key = |slot| SortKey {
+            expression: Expression::Slot(slot),
+            descending: false,
+        };
+        self.unordered.drain(..).map(key).collect()
     }
 
     fn push(&mut self, operator: Operator, clause: u16) {
@@ -354,6 +386,8 @@ struct Binder<'a> {
     is_past: bool,
     /// Whether a procedure that administers was called there.
     administers_in_past: bool,
+    /// Whether the answer of a receipt would depend on an order that element ids do not settle.
+    follows_plan: bool,
     corrected: BTreeSet<Corrected>,
     /// Whether a clause so far may have given elements of another view than that of the statement.
     mixes_views: bool,
@@ -406,6 +440,7 @@ impl<'a> Binder<'a> {
             called: Vec::new(),
             is_past: false,
             administers_in_past: false,
+            follows_plan: false,
             corrected: BTreeSet::new(),
             mixes_views: false,
             csv: None,

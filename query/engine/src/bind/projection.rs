@@ -19,6 +19,7 @@ use super::syntax::{
 };
 use super::{Aggregates, Binder, Bound, Steps, Substitution, Typed};
 use crate::base::types::Type;
+use crate::functions::Aggregator;
 use crate::optimize::cost;
 use crate::optimize::limit::ordered_index;
 use crate::plan::expression::Arithmetic;
@@ -221,7 +222,10 @@ impl Binder<'_> {
 
     fn distinct(&self, columns: &[Column], steps: &mut Steps) {
         steps.rows = steps.rows.powf(0.75).max(steps.rows.min(1.0));
-        let slots = columns.iter().map(|column| column.slot).collect();
+        let slots = Vec::from_iter(columns.iter().map(|column| column.slot));
+        if !steps.unordered.is_empty() {
+            steps.unordered.clone_from(&slots);
+        }
         steps.push(
             Operator::Distinct {
                 slots,
@@ -250,8 +254,10 @@ impl Binder<'_> {
         Ok(keys)
     }
 
-    fn sort(&mut self, keys: Vec<SortKey>, steps: &mut Steps) {
+    fn sort(&mut self, mut keys: Vec<SortKey>, steps: &mut Steps) {
         if !keys.is_empty() {
+            keys.extend(steps.take_tie_breakers());
+            steps.has_order = true;
             let sort = Operator::Sort { keys, limit: None };
             steps.push(sort, self.clause);
         }
@@ -297,7 +303,20 @@ impl Binder<'_> {
         } else {
             steps.rows.powf(0.75).max(1.0)
         };
-        let aggregates = calls.into_iter().map(|(_, call, _)| call).collect();
+        let aggregates = Vec::from_iter(calls.into_iter().map(|(_, call, _)| call));
+        if !steps.unordered.is_empty() {
+            if aggregates
+                .iter()
+                .any(|call| call.aggregator == Aggregator::Collect)
+            {
+                // A sort by ids would undo the order of an earlier ORDER BY or UNWIND.
+                self.follows_plan |= steps.has_order;
+                let keys = steps.take_tie_breakers();
+                steps.push(Operator::Sort { keys, limit: None }, self.clause);
+            }
+            steps.unordered = keys.iter().map(|(slot, _)| *slot).collect();
+            steps.has_order = false;
+        }
         steps.push(
             Operator::Aggregate {
                 keys,
@@ -475,6 +494,7 @@ impl Binder<'_> {
             Some(written) => Some(self.row_count(written, "LIMIT")?),
             None => None,
         };
+        self.follows_plan |= (skip.is_some() || limit.is_some()) && !steps.unordered.is_empty();
         // The sort would draw a number of its own.
         if self.rules.allows(Rule::TopN)
             && !skip.iter().chain(&limit).any(draws)

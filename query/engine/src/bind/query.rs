@@ -249,7 +249,10 @@ impl Binder<'_> {
                     }
                     self.match_clause(clause, &taken, &mut steps)?;
                 }
-                Clause::Unwind(clause) => self.unwind(clause, &mut steps)?,
+                Clause::Unwind(clause) => {
+                    self.unwind(clause, &mut steps)?;
+                    steps.has_order = true;
+                }
                 Clause::With(clause) => {
                     let predicate = clause.predicate.as_ref();
                     let predicate = predicate.filter(|it| !pushdown.has_taken(number, it));
@@ -262,6 +265,7 @@ impl Binder<'_> {
                 }
                 Clause::Call(call) => {
                     let yielded = self.procedure_call(call, is_standalone, &mut steps)?;
+                    steps.has_order = true;
                     if is_standalone {
                         returns = !yielded.is_empty();
                         columns = yielded;
@@ -401,6 +405,11 @@ impl Binder<'_> {
             }
         }
         self.remark_product(clause);
+        if self.schema.is_stated() {
+            steps
+                .unordered
+                .extend(self.scope.slots().filter(|slot| !earlier.contains(slot)));
+        }
         if let Some(range) = self.range {
             return self.match_versions(clause, graph, earlier, range, steps);
         }

@@ -90,6 +90,20 @@ impl Report<'_> {
         }
     }
 
+    /// The text without its passwords, if it could be compiled.
+    #[must_use]
+    pub fn text(&self) -> Option<&str> {
+        self.prepared.map(|prepared| &*prepared.text)
+    }
+
+    /// Whether it was only to be planned.
+    #[must_use]
+    pub fn is_explained(&self) -> bool {
+        self.prepared.is_some_and(|prepared| {
+            prepared.mode == Some(retrograph_cypher::ast::StatementMode::Explain)
+        })
+    }
+
     /// The text without its literals, if it could be compiled.
     #[must_use]
     pub fn redacted(&self) -> Option<String> {

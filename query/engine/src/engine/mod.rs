@@ -55,6 +55,7 @@ use crate::base::authorizer::RequiredPrivileges;
 use crate::base::csv::CsvSource;
 use crate::base::determinism::{Circumstances, Drawn};
 use crate::base::error::QueryError;
+use crate::base::error::RuntimeError;
 use crate::base::host::Host;
 use crate::base::host_info::{Caller, HostInfo, Servers};
 use crate::base::materialized::ViewCatalog;
@@ -68,7 +69,11 @@ use crate::engine::rewriter::Rewriter;
 use crate::exec::context::{Limits, read_only};
 use crate::functions::{Procedure, Procedures};
 use crate::plan::Access;
-use crate::rules::{Edition, RuleSet, RuleSettings, Rules};
+use crate::plan::Operator;
+use crate::plan::corrected::Corrected;
+use crate::plan::operator::SchemaChange;
+use crate::rules::{RuleSet, RuleSettings};
+use retrograph_graph::RuleKind;
 
 /// How long others wait for a client whose transaction lost to begin another one, if that is told which version
 /// it reads: it has to read that one before it says what it does.
@@ -426,7 +431,10 @@ impl Engine {
                     (graph, visibility),
                     text,
                     graph.schema_epoch(),
-                    told,
+                    &Answers {
+                        is_stated: options.is_stated,
+                        ..Answers::clone(told)
+                    },
                     options,
                 )?;
                 (Arc::new(prepared), false)
@@ -449,6 +457,7 @@ impl Engine {
             trace.planned(&prepared, is_plan_cached, started);
         }
         let caller = authorize(options, &prepared)?;
+        self.check_declaration(&prepared, options)?;
         let parameters = prepared.parameters(parameters)?;
         let now = options.now.unwrap_or_else(|| self.settings.clock.now()).0;
         let registration = self.host.activity.enter(address(graph), &caller, now);
@@ -461,7 +470,7 @@ impl Engine {
         let run = Run {
             engine: self,
             prepared: &prepared,
-            rules: Rules::new(prepared.rules, Edition::default()),
+            rules: prepared.rules_of_run(options),
             parameters: &parameters,
             limits: &scope.limits,
             commits: prepared.plan.commits.then_some(graph),
@@ -569,6 +578,7 @@ impl Engine {
         }
         // What the caller may do is asked anew for each statement.
         let caller = authorize(begun_with, &prepared)?;
+        self.check_declaration(&prepared, begun_with)?;
         let access = prepared.plan.access;
         let mut accesses = transaction.accesses.lock();
         if access != Access::Read && !accesses.contains(&access) {
@@ -597,7 +607,7 @@ impl Engine {
         let run = Run {
             engine: self,
             prepared: &prepared,
-            rules: Rules::new(prepared.rules, Edition::default()),
+            rules: prepared.rules_of_run(options),
             parameters: &parameters,
             limits: &scope.limits,
             commits: None,
@@ -621,7 +631,7 @@ impl Engine {
         told(graph, run.within(transaction, graph, now, sink))
     }
 
-    /// The forms in a text that earlier releases answered wrongly, so that their receipts may not replay.
+    /// The forms in a text whose answers have been corrected since some semantics, so that their receipts may not replay.
     ///
     /// # Errors
     /// The text cannot be compiled.
@@ -629,14 +639,49 @@ impl Engine {
         &self,
         graph: &Arc<Graph>,
         text: &str,
-    ) -> Result<Vec<&'static str>, QueryError> {
+        semantics: u8,
+    ) -> Result<Vec<Corrected>, QueryError> {
         let (prepared, _) = self.prepare(graph, None, text, &RunOptions::default())?;
-        Ok(prepared
+        let forms = prepared.plan.corrected.iter().copied();
+        Ok(forms.filter(|form| form.since() > semantics).collect())
+    }
+
+    /// Refuses to declare a property personal while a policy tests it, because a policy cannot test a sealed value.
+    fn check_declaration(
+        &self,
+        prepared: &Prepared,
+        options: &RunOptions,
+    ) -> Result<(), QueryError> {
+        for step in prepared
             .plan
-            .corrected
+            .pipeline
+            .steps
             .iter()
-            .map(|form| form.name())
-            .collect())
+            .filter(|_| prepared.plan.access == Access::Schema)
+        {
+            if let Operator::Schema(SchemaChange::CreateRule {
+                kind: RuleKind::Personal,
+                targets,
+                keys,
+                ..
+            }) = &step.operator
+                && let Some(key) = keys.first()
+                && let Some(policy) = self
+                    .host
+                    .info
+                    .read()
+                    .policy_testing(options.origin.database(), targets, key)
+                    .map_err(|error| {
+                        RuntimeError::argument(format!("the policies cannot be read: {error}"))
+                    })?
+            {
+                let message = format!(
+                    "`{key}` cannot be personal, because the policy `{policy}` tests it; change or remove that policy first"
+                );
+                return Err(RuntimeError::argument(message).into());
+            }
+        }
+        Ok(())
     }
 
     /// Whether a statement on a graph may change the graph `system`. A text that cannot be compiled changes nothing.
@@ -663,13 +708,15 @@ impl Engine {
         options: &RunOptions,
     ) -> Result<(Arc<Prepared>, bool), QueryError> {
         let epoch = graph.schema_epoch();
-        self.cache.get(graph, text, visibility, epoch, || {
-            let told = Answers {
-                disabled: self.disabled_rules.read().of_planner(),
-                ..Answers::default()
-            };
-            self.compile((graph, visibility), text, epoch, &told, options)
-        })
+        self.cache
+            .get(graph, text, (visibility, options.is_stated), epoch, || {
+                let told = Answers {
+                    disabled: self.disabled_rules.read().of_planner(),
+                    is_stated: options.is_stated,
+                    ..Answers::default()
+                };
+                self.compile((graph, visibility), text, epoch, &told, options)
+            })
     }
 
     fn compile(
@@ -802,8 +849,10 @@ fn caller_of(options: &RunOptions) -> Caller {
                 .as_ref()
                 .unwrap_or(&options.commit.actor),
         ),
-        is_confined: rights.is_some_and(|rights| !rights.administers),
-        is_auditor: rights.is_none_or(|rights| rights.audits),
+        is_tool: options.is_tool,
+        is_confined: options.is_tool || rights.is_some_and(|rights| !rights.administers),
+        is_auditor: !options.is_tool && rights.is_none_or(|rights| rights.audits),
+        is_graph_auditor: !options.is_tool && rights.is_none_or(|rights| rights.audits_graph),
         authorizer: options.authorizer.clone(),
         origin: options.origin.clone(),
     }

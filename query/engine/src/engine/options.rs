@@ -99,7 +99,11 @@ pub struct RunOptions {
     pub answers: Option<Arc<Answers>>,
     /// Whether an answer about the past is to be found again though it may be known; for checking it.
     pub is_anew: bool,
-    /// Whether the answer gets a receipt. If that depends on the order of rows, no materialised view is used.
+    /// Whether `as_of` takes precedence over the version that the text names; for comparing an answer with that of another version.
+    pub overrides_version: bool,
+    /// Whether the statement comes from a tool such as a language model, which never administers or audits, whoever has started it.
+    pub is_tool: bool,
+    /// Whether the answer gets a receipt. It then depends on no index, statistics or choice of the planner.
     pub is_stated: bool,
     /// Whether a row is dropped for which a condition fails; for repeating a query that has had an answer. Such a row was
     /// in none, but another plan may test it before it finds that out.

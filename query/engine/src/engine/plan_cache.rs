@@ -24,6 +24,8 @@ struct Entry {
     text: Box<str>,
     /// That of the restricted callers who share the plan.
     visibility: Option<Arc<Visibility>>,
+    /// Whether the plan is for answers that get receipts.
+    is_stated: bool,
     hash: u64,
     used: AtomicU64,
     /// Held while compiling, so that others wait for the result.
@@ -91,13 +93,13 @@ impl PlanCache {
         &self,
         graph: &Arc<Graph>,
         text: &str,
-        visibility: Option<&Arc<Visibility>>,
+        (visibility, is_stated): (Option<&Arc<Visibility>>, bool),
         epoch: u64,
         compile: impl FnOnce() -> Result<Prepared, QueryError>,
     ) -> Result<(Arc<Prepared>, bool), QueryError> {
         let address = Arc::as_ptr(graph);
         let mut state = self.hasher.build_hasher();
-        address.hash(&mut state);
+        (address, is_stated).hash(&mut state);
         state.write(text.as_bytes());
         if let Some(visibility) = visibility {
             visibility.hash(&mut state);
@@ -107,6 +109,7 @@ impl PlanCache {
             *entry.text == *text
                 && entry.graph.as_ptr() == address
                 && entry.visibility.as_ref() == visibility
+                && entry.is_stated == is_stated
         };
         let known = self.entries.read().table.find(hash, is_same).cloned();
         let entry = known.unwrap_or_else(|| {
@@ -118,6 +121,7 @@ impl PlanCache {
                 graph: Arc::downgrade(graph),
                 text: text.into(),
                 visibility: visibility.cloned(),
+                is_stated,
                 hash,
                 used: AtomicU64::new(0),
                 plan: Mutex::new(None),

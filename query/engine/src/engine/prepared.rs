@@ -19,6 +19,7 @@ use smallvec::SmallVec;
 use super::adaptive::alternatives::Alternatives;
 use super::drift::PlannedCounts;
 use super::options::Parameters;
+use super::options::RunOptions;
 use super::rewriter::Rewriter;
 use super::run::materialized::Substitutes;
 use super::view_schema::ViewSchema;
@@ -35,8 +36,10 @@ use crate::exec::pipeline::{State, outermost_states};
 use crate::functions::Procedures;
 use crate::functions::apoc::running::{self, May, Task};
 use crate::optimize::join_order::OtherOrder;
+use crate::plan::fixed_schema::FixedSchema;
 use crate::plan::recorded_schema::NotedSchema;
 use crate::plan::{Access, Plan, Slot, determinism, explain};
+use crate::rules::{Edition, Rules};
 use crate::rules::{RuleSet, RuleSettings};
 
 /// How many sets of idle states are kept for one plan.
@@ -64,6 +67,10 @@ pub(crate) struct Prepared {
     pub(crate) repeats: Repeats,
     /// Whether it sorts its rows by all that they show.
     pub(super) is_ordered: bool,
+    /// Whether it is the [fixed plan](crate::plan::fixed_schema) of its text.
+    pub(super) is_fixed: bool,
+    /// Whether a run for a receipt can be repeated.
+    pub(super) is_replayable: bool,
     /// Whether its rows follow from its parameters and the state that it reads, however that is named.
     pub(crate) follows_from_state: bool,
     /// What the planner was told, if the answer follows the plan.
@@ -191,9 +198,23 @@ impl Prepared {
         let statement = request.statement()?;
         let of_view = ViewSchema::new(read, rules.stress);
         let schema = NotedSchema::new(&of_view, told);
-        let compiled = within(limits, |is_stopped| {
+        let mut compiled = within(limits, |is_stopped| {
             compile_until(&statement, text, &schema, procedures, rules, is_stopped)
         })??;
+        let is_fixed = compiled.needs_fixed_plan;
+        if is_fixed {
+            let fixed = within(limits, |is_stopped| {
+                compile_until(
+                    &statement,
+                    text,
+                    &FixedSchema(&of_view),
+                    procedures,
+                    RuleSettings::default(),
+                    is_stopped,
+                )
+            })??;
+            (compiled.plan, compiled.rules) = (fixed.plan, fixed.rules);
+        }
         let mut plan = compiled.plan;
         // The text may name the state by the time that it is.
         let least = match plan.view.is_some() || plan.policy.is_some() {
@@ -211,8 +232,15 @@ impl Prepared {
         // The steps of a query that only reads are not run in two parts: a LIMIT among the last may spare the first their work.
         let has_part_to_try = repeats != Repeats::Never || plan.access != Access::Read;
         let took_us = u64::try_from(clock.now().0.saturating_sub(began_us)).unwrap_or_default();
-        let may_be_replaced =
-            plan.has_other_orders && has_part_to_try && !plan.is_secret && !read.is_restricted();
+        let may_be_replaced = plan.has_other_orders
+            && has_part_to_try
+            && !plan.is_secret
+            && !read.is_restricted()
+            && !is_fixed;
+        let follows_plan = match told.is_stated {
+            true => !is_fixed && determinism::merges_values(&mut plan.pipeline),
+            false => repeats == Repeats::WithSamePlan,
+        };
         Ok(Self {
             repeats,
             is_ordered,
@@ -220,7 +248,9 @@ impl Prepared {
             follows_from_state: of_state == Repeats::Always,
             alternatives: may_be_replaced.then(|| Alternatives::new(Arc::clone(&answers), took_us)),
             reading: determinism::steps_that_repeat(&mut plan.pipeline),
-            answers: (repeats == Repeats::WithSamePlan).then_some(answers),
+            answers: follows_plan.then_some(answers),
+            is_fixed,
+            is_replayable: repeats != Repeats::Never || compiled.is_replayable,
             text: Concealed::of(text).text().into(),
             is_restricted: read.is_restricted(),
             mode: statement.mode,
@@ -247,6 +277,13 @@ impl Prepared {
             moment: Mutex::default(),
             was_short: AtomicBool::new(false),
         })
+    }
+
+    /// The rules of one execution.
+    pub(super) fn rules_of_run(&self, options: &RunOptions) -> Rules {
+        let mut rules = Rules::new(self.rules, Edition::default());
+        (rules.is_fixed, rules.is_recorded) = (self.is_fixed, options.answers.is_some());
+        rules
     }
 
     /// Tells plans apart; equal for plans that differ in literals only.

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use retrograph_graph::ids::{Direction, KeyId, LabelId, TypeId};
+use retrograph_graph::ids::{Direction, IndexId, KeyId, LabelId, TypeId};
 use retrograph_graph::{
     ASSUMED_NODES_OF_LABEL, Counted, Estimates, GraphError, GraphRead, IndexEstimate, IndexSort,
     ReadCatalog, RuleDefinition, RuleKind, Target,
@@ -156,7 +156,10 @@ impl Schema for ViewSchema {
     }
 
     fn index(&self, label: LabelId, key: KeyId) -> Option<IndexInfo> {
-        let index = self.catalog.index_on(label, key)?;
+        let index = self
+            .catalog
+            .index_on(label, key)
+            .filter(|_| !self.stress.hides_indexes)?;
         let estimate = self.index_estimate(&index);
         Some(IndexInfo {
             id: index.id,
@@ -174,23 +177,26 @@ impl Schema for ViewSchema {
             // One about several labels finds nodes without the one that is asked for.
             .filter(|rule| rule.targets.len() == 1)
             // Those on one property of nodes are what `index` gives.
-            .filter(|rule| rule.one_property().is_none())
-            .map(|rule| {
-                let estimate = self.index_estimate(&rule);
-                RowsInfo {
-                    id: rule.id,
-                    sort: match rule.kind {
-                        RuleKind::Index(sort) => sort,
-                        _ => IndexSort::Range,
-                    },
-                    keys: rule.keys.clone(),
-                    is_unique: rule.kind.is_unique(),
-                    is_equality_only: rule.kind == RuleKind::Personal,
-                    entries: estimate.entries,
-                    distinct: estimate.distinct,
-                }
-            })
+            .filter(|rule| rule.one_property().is_none() && !self.stress.hides_indexes)
+            .filter_map(|rule| self.recorded(rule.id))
             .collect()
+    }
+
+    fn recorded(&self, id: IndexId) -> Option<RowsInfo> {
+        let rule = self.catalog.rule(id)?;
+        let estimate = self.index_estimate(&rule);
+        Some(RowsInfo {
+            id,
+            sort: match rule.kind {
+                RuleKind::Index(sort) => sort,
+                _ => IndexSort::Range,
+            },
+            keys: rule.keys.clone(),
+            is_unique: rule.kind.is_unique(),
+            is_equality_only: rule.kind == RuleKind::Personal,
+            entries: estimate.entries,
+            distinct: estimate.distinct,
+        })
     }
 
     fn nodes(&self, label: Option<LabelId>) -> u64 {

@@ -1,9 +1,11 @@
 //! What steps and expressions keep for the rest of an execution, to spare later rows work. Any of it can be made again.
 
+use std::sync::Arc;
+
 use hashbrown::HashMap;
-use retrograph_graph::ids::LabelId;
+use retrograph_graph::ids::{IndexId, LabelId};
 use retrograph_graph::value::{Map, Value, ViewNumber};
-use retrograph_graph::{EndCheck, ViewStamp};
+use retrograph_graph::{DroppedRows, EndCheck, ViewStamp};
 
 use super::context::Context;
 use super::expressions::in_list::Membership;
@@ -17,6 +19,7 @@ use super::operators::join::patterns::PatternJoin;
 use super::operators::path::distances::Distances;
 use super::operators::path::shared_search::SharedEnds;
 use super::operators::temporal::time_range::Narrowing;
+use crate::base::error::QueryError;
 use crate::plan::Slot;
 
 /// By the [`address`] of a part of the plan.
@@ -43,6 +46,8 @@ pub(crate) struct Memo {
     pub(super) intersections: ByAddress<Box<Sides>>,
     /// For a pattern over a range of time.
     pub(super) narrowings: ByAddress<Narrowing>,
+    /// The rows of dropped indexes, with the view that they are of.
+    dropped: ByAddress<(View, Arc<DroppedRows>), IndexId>,
     pub(super) lists: ByAddress<Membership>,
     pub(super) memoized: ByAddress<Box<Memoize>, Site>,
     /// The part of `bytes` that these take, with the counts and the intersections. Another thread can begin without them.
@@ -79,4 +84,32 @@ pub(super) fn view_of(context: &Context<'_>) -> View {
         context.view,
         [context.view, 0].map(|view| context.read_in(view).stamp()),
     )
+}
+
+/// The rows of an index that the plan of a receipt names, if the index has been dropped since.
+pub(super) fn dropped_rows(
+    index: IndexId,
+    context: &mut Context<'_>,
+) -> Result<Option<Arc<DroppedRows>>, QueryError> {
+    if !context.rules.is_recorded || !context.read().has_lost(index) {
+        return Ok(None);
+    }
+    let view = view_of(context);
+    if let Some((_, rows)) = context
+        .memo()
+        .dropped
+        .get(&index)
+        .filter(|(known, _)| *known == view)
+    {
+        return Ok(Some(Arc::clone(rows)));
+    }
+    let Some(rows) = context.read().dropped_rows(index)?.map(Arc::new) else {
+        return Ok(None);
+    };
+    context.charge_at_least("IndexSeek", rows.bytes())?;
+    context
+        .memo()
+        .dropped
+        .insert(index, (view, Arc::clone(&rows)));
+    Ok(Some(rows))
 }

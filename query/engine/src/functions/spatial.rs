@@ -71,7 +71,7 @@ pub(super) fn functions() -> Vec<Function> {
         function(
             "point.distance",
             "The distance of two points: in metres along the earth for WGS 84, Euclidean for \
-             Cartesian points; null for points of different reference systems.",
+             Cartesian points; null for other values, and for points of different reference systems.",
             [point("from"), point("to")],
             Type::Float,
             distance,
@@ -79,7 +79,7 @@ pub(super) fn functions() -> Vec<Function> {
         function(
             "point.withinBBox",
             "Whether a point lies in the box between a lower left and an upper right point, the \
-             border included; null for points of different reference systems.",
+             border included; null for other values, and for points of different reference systems.",
             [point("point"), point("lowerLeft"), point("upperRight")],
             Type::Boolean,
             within_box,
@@ -284,24 +284,21 @@ fn invalid(message: String) -> QueryError {
     RuntimeError::argument(message).into()
 }
 
-/// Points as arguments; none if their reference systems differ.
-fn points<'a, const N: usize>(
-    name: &str,
-    arguments: &'a [Value],
-) -> Result<Option<[&'a Point; N]>, QueryError> {
+/// Points as arguments; none if one is no point, or their reference systems differ. A point index skips such values too.
+fn points<const N: usize>(arguments: &[Value]) -> Option<[&Point; N]> {
     let mut points = Vec::with_capacity(N);
     for argument in arguments {
         match argument {
             Value::Point(point) => points.push(&**point),
-            other => return Err(wrong_type(name, "points", other)),
+            _ => return None,
         }
     }
     let alike = points.windows(2).all(|pair| pair[0].srid == pair[1].srid);
-    Ok(if alike { points.try_into().ok() } else { None })
+    if alike { points.try_into().ok() } else { None }
 }
 
 fn distance(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
-    let Some([from, to]) = points::<2>("point.distance", arguments)? else {
+    let Some([from, to]) = points::<2>(arguments) else {
         return Ok(Value::Null);
     };
     let difference = |axis: usize| to.coordinates[axis] - from.coordinates[axis];
@@ -323,7 +320,7 @@ fn distance(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
 }
 
 fn within_box(_: &mut CallContext<'_>, arguments: &[Value]) -> Outcome {
-    let Some([point, low, high]) = points::<3>("point.withinBBox", arguments)? else {
+    let Some([point, low, high]) = points::<3>(arguments) else {
         return Ok(Value::Null);
     };
     let is_geographic = is_geographic(point);
@@ -489,7 +486,11 @@ mod tests {
             );
         }
         assert_eq!(error_of("point", &[Int(1)]), kind);
-        assert_eq!(error_of("point.distance", &[Int(1), Int(2)]), kind);
+        assert!(
+            eval("point.distance", &[Int(1), Int(2)])
+                .expect("null")
+                .same(&Null)
+        );
         let with_null = Value::map([("x", Int(1)), ("y", Null)]);
         assert!(eval("point", &[with_null]).expect("null").same(&Null));
     }

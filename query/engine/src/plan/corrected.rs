@@ -1,4 +1,4 @@
-//! The forms of queries that releases before the first [semantics](SEMANTICS) answered wrongly.
+//! The forms of queries that releases with earlier [semantics](SEMANTICS) answered wrongly.
 //!
 //! A wrong answer is never kept for the sake of replay. If an older receipt does not replay and its query has one of
 //! these forms, the verdict names the form; any other receipt that does not replay `differs`.
@@ -11,7 +11,7 @@ use super::visit;
 use super::visit::each_pipeline;
 
 /// Grows with each release that corrects answers. Receipts state it.
-pub const SEMANTICS: u8 = 1;
+pub const SEMANTICS: u8 = 2;
 
 /// A form whose answers were corrected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +28,10 @@ pub enum Corrected {
     UnionAfterNext,
     /// `apoc.text.sorensenDiceSimilarity`, `apoc.text.jaroWinklerDistance`
     TextSimilarity,
+    /// `a < b` on nodes, relationships, paths or maps
+    OrderOfElements,
+    /// `SET n.a = n.b, n.b = n.a`
+    SetItems,
 }
 
 impl Corrected {
@@ -41,6 +45,17 @@ impl Corrected {
             Self::EntriesBeforeAll => "entries before .* in a map projection",
             Self::UnionAfterNext => "UNION after NEXT",
             Self::TextSimilarity => "the Sørensen-Dice and Jaro-Winkler measures of APOC",
+            Self::OrderOfElements => "comparisons of nodes, relationships, paths and maps",
+            Self::SetItems => "items of one SET that read each other",
+        }
+    }
+
+    /// The first semantics that has the correction.
+    #[must_use]
+    pub const fn since(self) -> u8 {
+        match self {
+            Self::OrderOfElements | Self::SetItems => 2,
+            _ => 1,
         }
     }
 }

@@ -5,7 +5,7 @@ use retrograph_cypher::ast::{Clause, ExpressionKind, ProjectionItem, Statement, 
 use super::expression::{Expression, SubqueryResult};
 use super::operator::{Operator, Pipeline, Step};
 use super::path_program::Select;
-use super::visit::{expressions, nested, parts_first};
+use super::visit::{each_pipeline, expressions, nested, parts_first};
 use crate::base::determinism::Repeats;
 use crate::functions::Aggregator;
 
@@ -34,6 +34,73 @@ pub fn is_ordered(statement: &Statement) -> bool {
                 .any(|key| matches!(key, ExpressionKind::Variable(key) if Some(&key.name) == alias))
     };
     query.unions.is_empty() && query.next.is_none() && projection.items.iter().all(is_key)
+}
+
+/// Whether a statement is one sequence of simple clauses, so that its variables tell all its rows apart.
+pub fn is_flat(statement: &Statement) -> bool {
+    let StatementBody::Query(query) = &statement.body else {
+        return false;
+    };
+    let is_simple = |clause: &Clause| {
+        matches!(
+            clause,
+            Clause::Match(_)
+                | Clause::With(_)
+                | Clause::Return(_)
+                | Clause::Unwind(_)
+                | Clause::Filter(_)
+                | Clause::Let(_)
+                | Clause::Call(_)
+        )
+    };
+    query.unions.is_empty() && query.next.is_none() && query.first.clauses.iter().all(is_simple)
+}
+
+/// How far the answer of a plan repeats, before the optimiser has changed the plan, and whether the plan chooses among rows anywhere
+/// but in its outermost limits and lists. Procedures that only read the state repeat here, although the optimiser must not move them.
+pub fn of_answer(pipeline: &Pipeline) -> (Repeats, bool) {
+    let mut copy = pipeline.clone();
+    each_pipeline(&mut copy, &mut |pipeline| {
+        for step in &mut pipeline.steps {
+            if let Operator::CallProcedure {
+                procedure,
+                arguments,
+                ..
+            } = &mut step.operator
+                && procedure.needs.is_of_state
+            {
+                step.operator = Operator::Filter(Expression::List(std::mem::take(arguments)));
+            }
+        }
+    });
+    let whole = of(&mut copy);
+    for step in &mut copy.steps {
+        match &mut step.operator {
+            Operator::Skip(count) | Operator::Limit(count) => {
+                step.operator = Operator::Filter(count.clone())
+            }
+            Operator::Aggregate { aggregates, .. } => aggregates
+                .iter_mut()
+                .for_each(|call| call.aggregator = Aggregator::Count),
+            _ => {}
+        }
+    }
+    (whole, of(&mut copy) != Repeats::Always)
+}
+
+/// Whether a plan keeps the first of several values that are equivalent but may differ, as 1 and 1.0 do.
+pub fn merges_values(pipeline: &mut Pipeline) -> bool {
+    let mut merges = false;
+    each_pipeline(pipeline, &mut |pipeline| {
+        merges |= pipeline.steps.iter().any(|step| match &step.operator {
+            Operator::Distinct { .. } => true,
+            Operator::Aggregate {
+                keys, aggregates, ..
+            } => !keys.is_empty() || aggregates.iter().any(|call| call.distinct),
+            _ => false,
+        });
+    });
+    merges
 }
 
 /// How far a plan repeats.

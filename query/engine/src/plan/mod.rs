@@ -12,6 +12,7 @@ pub mod count_matches;
 pub(crate) mod determinism;
 pub mod explain;
 pub mod expression;
+pub(crate) mod fixed_schema;
 pub(crate) mod nesting;
 pub mod operator;
 pub(crate) mod path_program;

@@ -339,6 +339,8 @@ pub enum Update {
     AddLabels(Slot, Vec<LabelToken>),
     /// `REMOVE target:A:B`
     RemoveLabels(Slot, Vec<LabelToken>),
+    /// The end of one SET of a MERGE. The values of the next are computed after this one has written.
+    Then,
 }
 
 /// The rows of a CSV file.

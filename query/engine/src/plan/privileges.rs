@@ -11,6 +11,9 @@ use crate::functions::Procedure;
 impl Plan {
     /// Refuses a caller who lacks a right. `is_as_of` is true if the caller names the state to read.
     pub(crate) fn authorize(&self, caller: &Caller, is_as_of: bool) -> Result<(), Refusal> {
+        if caller.is_tool {
+            self.check_for_tool(caller)?;
+        }
         let Some(authorizer) = &caller.authorizer else {
             return Ok(());
         };
@@ -40,6 +43,22 @@ impl Plan {
             )));
         }
         Ok(())
+    }
+
+    /// A tool never administers or audits. Without a login, it also leaves the schema and the files of the machine alone.
+    fn check_for_tool(&self, caller: &Caller) -> Result<(), Refusal> {
+        let administers = |it: &&Procedure| {
+            matches!(it.needs.right, Right::Admin | Right::Audit)
+                || it.needs.effect == Effect::Administration
+        };
+        let refused = match self.calls.iter().map(|it| &**it).find(administers) {
+            Some(procedure) => format!("call `{}`", procedure.name),
+            None if caller.authorizer.is_some() => return Ok(()),
+            None if self.access == Access::Schema => "change the schema".to_owned(),
+            None if self.reads_csv => "read files".to_owned(),
+            None => return Ok(()),
+        };
+        Err(Refusal::Forbidden(format!("a tool may not {refused}")))
     }
 
     /// The most that it changes.

@@ -26,6 +26,7 @@ impl<'s> NotedSchema<'s> {
                 alternative: given.alternative,
                 edition: given.edition,
                 disabled: given.disabled,
+                is_stated: given.is_stated,
                 ..Answers::default()
             }),
         }
@@ -50,6 +51,10 @@ impl Schema for NotedSchema<'_> {
         self.schema.is_restricted()
     }
 
+    fn is_stated(&self) -> bool {
+        self.given.is_stated
+    }
+
     fn label(&self, name: &str) -> Option<LabelId> {
         self.schema.label(name)
     }
@@ -67,17 +72,17 @@ impl Schema for NotedSchema<'_> {
     }
 
     fn index(&self, label: LabelId, key: KeyId) -> Option<IndexInfo> {
-        let now = self.schema.index(label, key);
-        let found = match (self.given.indexes.get(&(label, key)), now) {
-            // One that was dropped since cannot be used, nor can one that was made since.
-            (Some(then), Some(now)) => {
-                then.filter(|(id, _)| *id == now.id)
-                    .map(|(_, distinct_values)| IndexInfo {
-                        distinct_values,
-                        ..now
-                    })
-            }
-            (_, now) => now,
+        // An index that was made since is not used. One that was dropped since is, and the executor then rebuilds its order.
+        let found = match self.given.indexes.get(&(label, key)) {
+            Some(then) => then.and_then(|(id, distinct_values)| {
+                let is_unique = self.schema.recorded(id)?.is_unique;
+                Some(IndexInfo {
+                    id,
+                    is_unique,
+                    distinct_values,
+                })
+            }),
+            None => self.schema.index(label, key),
         };
         let answer = found.map(|index| (index.id, index.distinct_values));
         self.noted.borrow_mut().indexes.insert((label, key), answer);
@@ -85,16 +90,16 @@ impl Schema for NotedSchema<'_> {
     }
 
     fn rows(&self, target: Target) -> Vec<RowsInfo> {
-        let mut found = self.schema.rows(target);
-        if let Some(then) = self.given.rows.get(&target) {
-            found.retain_mut(|now| {
-                let then = then.iter().find(|(id, ..)| *id == now.id);
-                if let Some((_, entries, distinct)) = then {
-                    (now.entries, now.distinct) = (*entries, distinct.clone());
-                }
-                then.is_some()
-            });
-        }
+        let found = match self.given.rows.get(&target) {
+            Some(then) => Vec::from_iter(then.iter().filter_map(|(id, entries, distinct)| {
+                Some(RowsInfo {
+                    entries: *entries,
+                    distinct: distinct.clone(),
+                    ..self.schema.recorded(*id)?
+                })
+            })),
+            None => self.schema.rows(target),
+        };
         let answer = found.iter();
         let answer = answer.map(|rows| (rows.id, rows.entries, rows.distinct.clone()));
         let answer = answer.collect();

@@ -66,6 +66,14 @@ pub trait Schema {
     fn is_restricted(&self) -> bool {
         false
     }
+    /// Whether the answer gets a receipt, and so must not depend on the plan.
+    fn is_stated(&self) -> bool {
+        false
+    }
+    /// An index or constraint that a recorded plan may have used, even if it has been dropped since.
+    fn recorded(&self, _id: IndexId) -> Option<RowsInfo> {
+        None
+    }
     /// The token of a label.
     fn label(&self, name: &str) -> Option<LabelId>;
     /// The token of a relationship type.

@@ -115,6 +115,7 @@ impl Uses {
                 self.expression(key);
                 self.expression(value);
             }
+            Update::Then => {}
             Update::AddDynamicLabels(slot, value)
             | Update::RemoveDynamicLabels(slot, value)
             | Update::Replace(slot, value)

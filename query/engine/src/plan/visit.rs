@@ -249,7 +249,7 @@ macro_rules! each_updated {
             | Update::RemoveDynamicLabels(_, value)
             | Update::Replace(_, value)
             | Update::Extend(_, value) => f(value),
-            Update::AddLabels(..) | Update::RemoveLabels(..) => {}
+            Update::AddLabels(..) | Update::RemoveLabels(..) | Update::Then => {}
         }
     }};
 }

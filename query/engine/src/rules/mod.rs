@@ -34,6 +34,8 @@ pub struct Stress {
     pub takes_last_order: bool,
     /// Whether operators spill their first rows to disk, where they usually wait until memory is short.
     pub spills_early: bool,
+    /// Whether the planner is told of no index.
+    pub hides_indexes: bool,
     /// The planner is told of `2^node_doublings` times as many nodes as there are.
     pub node_doublings: u8,
     /// The planner is told of `2^relationship_doublings` times as many relationships as there are.
@@ -45,6 +47,10 @@ pub struct Stress {
 pub(crate) struct Rules {
     pub(crate) settings: RuleSettings,
     pub(crate) edition: Edition,
+    /// Whether the plan is [fixed](crate::plan::fixed_schema), so that the executor has to find the indexes.
+    pub(crate) is_fixed: bool,
+    /// Whether the plan was made again from a receipt, so that its indexes may be gone.
+    pub(crate) is_recorded: bool,
     /// The lower and the upper half of a [`RuleSet`].
     applied: [AtomicU64; 2],
 }
@@ -54,6 +60,8 @@ impl Rules {
         Self {
             settings,
             edition,
+            is_fixed: false,
+            is_recorded: false,
             applied: Default::default(),
         }
     }

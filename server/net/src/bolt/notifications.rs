@@ -93,13 +93,13 @@ static KINDS: [Kind; 8] = [
         condition: "warn: unsupported runtime",
     },
     Kind {
-        detail: Detail::SetReadsOwnWrite,
-        code: "Neo.ClientNotification.Statement.SetReadsOwnWrite",
-        title: "An item of SET reads what an earlier item has written.",
+        detail: Detail::ContributionsLimited,
+        code: "Neo.ClientNotification.Statement.ContributionsLimited",
+        title: "A private answer counts only some of the rows of each unit.",
         severity: WARNING,
         class: "GENERIC",
         gql_status: "01000",
-        condition: "warn: SET reads its own write",
+        condition: "warn: contributions are limited",
     },
 ];
 

@@ -315,7 +315,7 @@ impl Graph {
                 .unwrap_or((identity.graph, identity.incarnation)),
             kept,
             leaves,
-            root: root.map_err(|error| GraphError::corrupt("ledger tiles", error))?,
+            root: root.map_err(GraphError::of_ledger)?,
             first: latest.next(),
             key_hash: leaf_hash(&key),
             key,

@@ -168,6 +168,8 @@ pub struct Subject {
     pub sealed: BTreeSet<KeyId>,
     /// The properties that are plain in some version.
     pub plain: BTreeSet<KeyId>,
+    /// The first version that is known to have a sealed value of it.
+    pub sealed_since: Option<Version>,
 }
 
 impl Graph {
@@ -209,8 +211,11 @@ impl Graph {
         let (read, mut subject) = (self.raw_latest(), Subject::default());
         let (replica, mut version) = (self.replica(), read.version());
         while version > Version(0) {
-            if let Some(state) = replica.record(element, version, |record| Ok(record.state()?))? {
+            if let Some((since, state)) = replica.record(element, version, |record| {
+                Ok((record.from(), record.state()?))
+            })? {
                 for (key, sealed) in sealed_in(&state) {
+                    subject.sealed_since = Some(since);
                     subject.keys.insert(sealed.key_id);
                     subject.sealed.insert(key);
                 }

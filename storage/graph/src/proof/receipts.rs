@@ -3,7 +3,7 @@
 //! The graph does not know what they say. The public part of each is a leaf of the ledger, so that it can be proven to
 //! have been made; both parts are a row by which it is found again.
 
-use retrograph_ledger::{Hash, LedgerError};
+use retrograph_ledger::Hash;
 
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
@@ -72,10 +72,7 @@ impl Graph {
     /// The ledger has no such leaf or size, or its tiles cannot be read.
     pub fn inclusion_proof(&self, leaf: u64, size: u64) -> Result<Vec<Hash>, GraphError> {
         let path = self.ledger().inclusion_proof(leaf, size);
-        path.map_err(|error| match error {
-            LedgerError::Store { source, .. } => source.into(),
-            error => GraphError::corrupt("ledger tiles", error),
-        })
+        path.map_err(GraphError::of_ledger)
     }
 
     /// The id of the last statement from one id to another, both included.

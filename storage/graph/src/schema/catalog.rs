@@ -371,6 +371,15 @@ impl ReadCatalog {
         self.catalog.rule(id).is_some_and(|rule| self.shows(rule))
     }
 
+    /// A constraint or an index of any version, also one that has been dropped.
+    #[must_use]
+    pub fn rule(&self, id: IndexId) -> Option<Arc<RuleDefinition>> {
+        self.catalog
+            .rule(id)
+            .filter(|rule| self.shows(rule))
+            .cloned()
+    }
+
     /// The constraints and indexes of the logical schema at the view's version.
     #[must_use]
     pub fn rules(&self) -> Vec<Arc<RuleDefinition>> {

@@ -7,7 +7,7 @@ use super::guard::VALID_TIME_WRITE;
 use super::valid::Latest;
 use super::{Changed, Result, Sequence, Transaction, Writing, check_storable};
 use crate::error::GraphError;
-use crate::ids::{ElementId, LabelId, SystemTime, Version};
+use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version};
 use crate::read::{ends_of, place};
 use crate::store::encoding::record::{
     ElementState, Properties, normalize_properties, set_property,
@@ -61,6 +61,19 @@ impl Transaction {
             && self
                 .latest(element)?
                 .is_some_and(|it| it.state().has_timeline()))
+    }
+
+    /// The type and the ends of a relationship, whenever it holds.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn ends_at_any_time(&self, id: RelationshipId) -> Result<Option<(TypeId, NodeId, NodeId)>> {
+        match self.is_restricted() {
+            true => self.read().ends(id),
+            false => Ok(self
+                .latest(id.into())?
+                .and_then(|latest| ends_of(latest.state()))),
+        }
     }
 
     /// The parts of a period in each of which an element holds with the same properties.

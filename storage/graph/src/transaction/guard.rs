@@ -253,6 +253,27 @@ impl Transaction {
         }
     }
 
+    /// Refuses to replace an element with a copy of what the caller sees of it, if the policy may hide one of its properties.
+    ///
+    /// # Errors
+    /// The policy hides a property of this element, whether or not the element has it.
+    pub fn check_wholly_shown(&self, element: ElementId) -> Result<()> {
+        let Some(guarded) = self.guarded(element)? else {
+            return Ok(());
+        };
+        let action = |kind: &str| {
+            format!(
+                "replace this {kind}, because the properties that are hidden from you would be lost"
+            )
+        };
+        guarded
+            .rights()
+            .seen
+            .read
+            .all()
+            .try_for_each(|predicate| guarded.require(predicate, action))
+    }
+
     fn stored_state(&self, element: ElementId, version: Version) -> Result<Option<ElementState>> {
         self.state
             .replica

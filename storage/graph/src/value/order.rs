@@ -219,10 +219,11 @@ impl Value {
     }
 
     /// What Cypher's `<`, `<=`, `>`, `>=` see: numbers, strings, booleans, byte strings, temporal
-    /// values of one type, and lists of such, item by item.
+    /// values of one type, nodes, relationships and paths by their ids, lists item by item, and maps by
+    /// their size, their keys and then their values.
     ///
-    /// Durations have no order without an anchor, and points, maps and elements have none at all:
-    /// they are [`Comparison::Unknown`], as is every pair of different types.
+    /// Durations have no order without an anchor, and points have none at all: they are
+    /// [`Comparison::Unknown`], as is every pair of different types.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Comparison {
         let ordered = |ordering: Option<Ordering>| {
@@ -244,7 +245,20 @@ impl Value {
                 }
                 Comparison::Ordered(a.len().cmp(&b.len()))
             }
-            (Self::Bytes(_), Self::Bytes(_))
+            (Self::Map(a), Self::Map(b)) => {
+                let equal = Comparison::Ordered(Ordering::Equal);
+                let shapes =
+                    Comparison::Ordered(a.len().cmp(&b.len()).then_with(|| a.keys().cmp(b.keys())));
+                let values = a.values().zip(b.values()).map(|(a, b)| a.compare(b));
+                std::iter::once(shapes)
+                    .chain(values)
+                    .find(|it| *it != equal)
+                    .unwrap_or(equal)
+            }
+            (Self::Node(_), Self::Node(_))
+            | (Self::Relationship(_), Self::Relationship(_))
+            | (Self::Path(_), Self::Path(_))
+            | (Self::Bytes(_), Self::Bytes(_))
             | (Self::Date(_), Self::Date(_))
             | (Self::LocalTime(_), Self::LocalTime(_))
             | (Self::Time(_), Self::Time(_))

@@ -15,7 +15,7 @@ mod names;
 mod shortcuts;
 
 pub use commits::Commits;
-pub use door::GraphRead;
+pub use door::{DroppedRows, GraphRead};
 pub use shortcuts::{ASSUMED_NODES, ASSUMED_NODES_OF_LABEL};
 
 type Result<T, E = crate::error::GraphError> = std::result::Result<T, E>;

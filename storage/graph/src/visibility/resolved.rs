@@ -203,6 +203,14 @@ impl ResolvedByKey {
         self.named.get(&key).unwrap_or(&self.others)
     }
 
+    /// The predicates of all keys.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Resolved> {
+        self.named
+            .values()
+            .chain(&self.of_unknown_keys)
+            .chain([&self.others])
+    }
+
     /// Whether the predicates of all keys are known to hold for some elements.
     pub(crate) fn hold_for(&self, among: Among<'_>) -> bool {
         let mut all = self

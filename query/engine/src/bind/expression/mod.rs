@@ -19,9 +19,9 @@ use super::size_limit::exclusive;
 use super::{Binder, Bound, Typed};
 use crate::base::types::Type;
 use crate::functions::internal;
-use crate::plan::Expression;
 use crate::plan::corrected::Corrected;
 use crate::plan::expression::{Arithmetic, Comparison, LoopId, Projection, Quantifier, StringTest};
+use crate::plan::{Expression, Slot};
 
 impl Binder<'_> {
     /// Binds a WHERE.
@@ -318,13 +318,22 @@ impl Binder<'_> {
 
     /// A chain `a < b < c` becomes `a < b AND b < c`.
     fn comparison(&mut self, comparison: &ast::Comparison) -> Bound<Typed> {
-        let mut left = Some(self.boxed(&comparison.first)?.0);
+        let (first, ty) = self.boxed(&comparison.first)?;
+        let mut left_may_be_element = self.may_hold_elements(&first, &ty);
+        let mut left = Some(first);
         let mut tests = Vec::with_capacity(comparison.links.len());
         for link in &comparison.links {
-            let (right, _) = self.boxed(&link.operand)?;
+            let (right, ty) = self.boxed(&link.operand)?;
+            let may_be_element = self.may_hold_elements(&right, &ty);
             let is_between = tests.len() + 1 < comparison.links.len();
             let next = is_between.then(|| Box::new(self.repeated(&right)));
             let operator = bind_comparison(link.operator);
+            if std::mem::replace(&mut left_may_be_element, may_be_element)
+                && may_be_element
+                && !matches!(operator, Comparison::Equal | Comparison::NotEqual)
+            {
+                self.corrected.insert(Corrected::OrderOfElements);
+            }
             tests.extend(
                 std::mem::replace(&mut left, next)
                     .map(|left| Expression::Compare(operator, left, right)),
@@ -335,6 +344,26 @@ impl Binder<'_> {
             _ => Expression::And(tests),
         };
         Ok(Typed::new(expression, Type::Boolean))
+    }
+
+    /// Whether a value may be or contain a node, a relationship, a path or a map. A stored property cannot.
+    fn may_hold_elements(&self, value: &Expression, ty: &Type) -> bool {
+        let is_element = |slot: Slot| {
+            self.scope
+                .visible()
+                .any(|it| it.slot == slot && matches!(it.ty, Type::Node | Type::Relationship))
+        };
+        let is_stored = matches!(value, Expression::Property(of, _) if matches!(**of, Expression::Slot(slot) if is_element(slot)));
+        !is_stored
+            && matches!(
+                ty,
+                Type::Any
+                    | Type::Node
+                    | Type::Relationship
+                    | Type::Path
+                    | Type::Map
+                    | Type::List(_)
+            )
     }
 
     fn has_labels(&mut self, subject: &ast::Expression, labels: &LabelExpression) -> Bound<Typed> {
@@ -430,7 +459,7 @@ impl Binder<'_> {
         name: &Identifier,
         ty: Type,
         bind: impl FnOnce(&mut Self) -> Bound<T>,
-    ) -> Bound<(crate::plan::Slot, T)> {
+    ) -> Bound<(Slot, T)> {
         let depth = self.scope.depth();
         let slot = self.slot(name.name.clone());
         self.scope.push(super::scope::Variable {

@@ -122,10 +122,14 @@ impl Binder<'_> {
         let (mut on_match, mut on_create) = (Vec::new(), draft.labels);
         for action in &clause.actions {
             let updates = self.set_items(&action.items)?;
-            match action.event {
-                MergeEvent::Match => on_match.extend(updates),
-                MergeEvent::Create => on_create.extend(updates),
+            let earlier = match action.event {
+                MergeEvent::Match => &mut on_match,
+                MergeEvent::Create => &mut on_create,
+            };
+            if !earlier.is_empty() {
+                earlier.push(Update::Then);
             }
+            earlier.extend(updates);
         }
         let merge = Operator::Merge {
             find: find.finish(),

@@ -11,6 +11,7 @@ use super::set_order::Written;
 use crate::base::types::Type;
 use crate::bind::expression::typing::{check, item_of};
 use crate::bind::{Binder, Bound, Steps};
+use crate::plan::corrected::Corrected;
 use crate::plan::expression::LabelToken;
 use crate::plan::operator::{Stated, Update};
 use crate::plan::schema::NameKind;
@@ -24,7 +25,9 @@ impl Binder<'_> {
             let before = updates.len();
             self.set_item(item, &mut updates)?;
             for update in &updates[before..] {
-                self.check_set_order(item, update, &mut written);
+                if written.add(update) {
+                    self.corrected.insert(Corrected::SetItems);
+                }
             }
         }
         Ok(updates)

@@ -25,7 +25,10 @@ impl Run<'_> {
             return Ok(outcome);
         }
         let past = &self.engine.past_answers;
-        let question = match self.is_anew || !self.rules.allows(Rule::ResultCache) {
+        let question = match self.is_anew
+            || self.is_stated && self.prepared.is_ordered
+            || !self.rules.allows(Rule::ResultCache)
+        {
             true => None,
             false => Question::of(self.prepared, &read, self.parameters),
         };

@@ -22,12 +22,14 @@ use super::options::{CatchUp, RunOptions};
 use super::prepared::{Prepared, plan_given};
 use super::trace::{Stage, Trace, measure};
 use super::{Engine, Inner, OpenTransaction};
+use crate::base::authorizer::RequiredPrivileges;
 use crate::base::determinism::{Circumstances, Drawn, Repeats};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host_info::Caller;
 use crate::base::output::{Control, RowSink, Views};
 use crate::base::restriction;
 use crate::base::restriction::{Restriction, ViewRequest};
+use crate::base::summary::Notification;
 use crate::base::summary::{Consistency, Counters, StepProfile, Summary, TrialsProfile};
 use crate::exec::batch::Batch;
 use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
@@ -520,6 +522,13 @@ impl Run<'_> {
                 return Ok(None);
             }
         }
+        // The right may have been revoked while the statement ran.
+        if transaction.has_writes()
+            && let Some(authorizer) = &options.authorizer
+        {
+            let required = RequiredPrivileges::only(self.prepared.plan.access);
+            self.limits.wait(|| authorizer.authorize(&required))??;
+        }
         let ticket = self.limits.account.ticket();
         if let Some(ticket) = ticket {
             ticket.pause_for_graph();
@@ -575,6 +584,11 @@ impl Run<'_> {
             let table = explain::render_after(trials, &shown.plan, profile.as_deref());
             explain::with_rules(table, rules)
         });
+        let mut notifications = prepared.remarks(self.caller);
+        notifications.extend(self.drawn.take_remarks().into_iter().map(|diagnostic| {
+            let shown = format!("warning: {}\n", diagnostic.message);
+            Arc::new(Notification { diagnostic, shown })
+        }));
         Summary {
             columns: Arc::clone(&prepared.columns),
             rows,
@@ -589,6 +603,7 @@ impl Run<'_> {
             },
             valid_at,
             repeats: prepared.repeats,
+            is_replayable: prepared.is_replayable,
             circumstances: Circumstances {
                 clause_us: self
                     .clause_us
@@ -607,7 +622,7 @@ impl Run<'_> {
             profile,
             trials,
             rules,
-            notifications: prepared.remarks(self.caller),
+            notifications,
             is_plan_cached: self.is_plan_cached,
             compile_time: compiled - started,
             run_time: compiled.elapsed(),

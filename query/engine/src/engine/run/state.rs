@@ -121,6 +121,10 @@ impl Run<'_> {
             read.traced(self.options.subjects.clone()),
             Cow::Borrowed(clause),
         );
+        if self.options.overrides_version {
+            let own = clause.to_mut();
+            (own.version, own.system_time) = (None, None);
+        }
         if let Some(visible) = self.restricted_for_clauses(&read)? {
             self.in_clause(&visible, now, |context, _| {
                 for operand in clause.to_mut().expressions_mut() {

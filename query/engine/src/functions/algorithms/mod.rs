@@ -214,7 +214,7 @@ fn algorithm(
         parameters,
         required,
         results: owned(results),
-        needs: Needs::READ,
+        needs: Needs::READ.of_state(),
         body: Arc::new(move |context, arguments, _| {
             context.later = Some(body(context, arguments)?);
             Ok(())

@@ -18,6 +18,7 @@ mod node;
 mod numbers;
 mod path;
 mod pattern;
+mod refactor;
 pub(crate) mod running;
 mod similarity;
 mod text;
@@ -60,15 +61,16 @@ pub(super) fn functions() -> Vec<Function> {
 
 /// The procedures.
 pub(super) fn procedures(listed: &Listed) -> Vec<Procedure> {
+    let of_state = |all: Vec<Procedure>| all.into_iter().map(Procedure::of_state).collect();
     [
-        coll::procedures(),
+        of_state(coll::procedures()),
         entities::procedures(),
         export::procedures(),
         files::procedures(),
         help::procedures(listed),
-        path::procedures(),
+        of_state(path::procedures()),
         running::procedures(),
-        tree::procedures(),
+        of_state(tree::procedures()),
         util::procedures(),
         written::procedures(),
     ]

@@ -14,8 +14,9 @@ use retrograph_cypher::ast::{Clause, ExpressionKind, StatementBody};
 use retrograph_graph::Period;
 use retrograph_graph::ids::ElementId;
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Map, Value};
-use retrograph_graph::{ElementState, GraphRead, Holding};
+use retrograph_graph::{ElementState, GraphRead, Holding, Transaction};
 
 use super::{bool_at, entry, map_at, map_from, map_of, size_of_int, str_at, string, whole, wrong};
 use crate::base::csv::JsonFile;
@@ -83,6 +84,26 @@ pub(crate) trait Runner {
         element: ElementId,
         bounds: [Option<SystemTime>; 2],
     ) -> Result<Vec<Period>, QueryError>;
+
+    /// The transaction, and the place of the call's writes in it.
+    fn writer(&self) -> Result<(&Transaction, Writing), QueryError>;
+
+    /// Counts writes that were made through the [transaction](Self::writer), and charges their memory.
+    fn count(&mut self, count: &dyn Fn(&mut Counters)) -> Result<(), QueryError>;
+
+    /// Deletes an element from the commit on.
+    fn delete(&mut self, element: ElementId) -> Result<(), QueryError>;
+
+    /// The nodes or relationships of an element, a list, numbers or element ids, each once. They may be written.
+    fn elements(
+        &self,
+        value: &Value,
+        are_relationships: bool,
+    ) -> Result<Vec<ElementId>, QueryError>;
+
+    /// An element as a value of the calling query.
+    fn value_of(&self, element: ElementId) -> Value;
+
     /// Says when an element holds, and with which properties.
     fn hold(&mut self, element: ElementId, times: &[Holding]) -> Result<(), QueryError>;
 }
@@ -231,6 +252,7 @@ fn entries() -> impl Iterator<Item = &'static Entry> {
     ENTRIES
         .iter()
         .chain(undo::ENTRIES)
+        .chain(super::refactor::ENTRIES.iter())
         .chain([&super::files::IMPORT])
 }
 

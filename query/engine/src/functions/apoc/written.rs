@@ -7,16 +7,17 @@
 use std::sync::LazyLock;
 
 use retrograph_cypher::ast::{Query, StatementBody};
-use retrograph_graph::value::{Map, Value};
+use retrograph_graph::ids::ElementId;
+use retrograph_graph::value::Value;
 
 use super::path::nodes_of;
-use super::{any, convert, entry, items, list, list_of, map_at, map_from, map_of};
+use super::{any, convert, entry, list_of};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::needs::Needs;
 use crate::base::output::element_named;
 use crate::base::types::Type;
 use crate::functions::procedures::with_arguments;
-use crate::functions::{CallContext, Function, Procedure, property, regex};
+use crate::functions::{CallContext, Function, Procedure};
 
 /// What the table says of a procedure.
 struct Entry {
@@ -33,7 +34,6 @@ struct Entry {
 #[derive(Clone, Copy)]
 enum Kind {
     Any,
-    Bool,
     Int,
     List,
     Map,
@@ -46,7 +46,6 @@ impl Kind {
     fn ty(self) -> Type {
         match self {
             Self::Any => Type::Any,
-            Self::Bool => Type::Boolean,
             Self::Int => Type::Integer,
             Self::List => Type::list(),
             Self::Map => Type::Map,
@@ -57,14 +56,10 @@ impl Kind {
     }
 }
 
-use Kind::{Any, Bool, Int, List, Map as Entries, Node, Relationship, String as Text};
+use Kind::{Any, Int, List, Map as Entries, Node, Relationship, String as Text};
 
 const NODE: &[(&str, Kind)] = &[("node", Node)];
 const RELATIONSHIP: &[(&str, Kind)] = &[("rel", Relationship)];
-/// What refactorings say of each element.
-const CHANGED: &[(&str, Kind)] = &[("input", Int), ("output", Relationship), ("error", Text)];
-const CLONED: &[(&str, Kind)] = &[("input", Int), ("output", Node), ("error", Text)];
-const RENAMED: &[(&str, Kind)] = &[("total", Int), ("committedOperations", Int)];
 
 static ENTRIES: &[Entry] = &[
     Entry {
@@ -282,187 +277,6 @@ static ENTRIES: &[Entry] = &[
         query: "UNWIND ` relationships`(rels) AS rel RETURN rel",
     },
     Entry {
-        name: "apoc.refactor.cloneNodes",
-        description: "Makes copies of nodes, with copies of their relationships if asked, and without some properties.",
-        parameters: &[
-            ("nodes", List),
-            ("withRelationships", Bool),
-            ("skipProperties", List),
-        ],
-        required: 1,
-        results: CLONED,
-        writes: true,
-        query: "UNWIND ` nodes`(nodes) AS old \
-                CREATE (output:$(labels(old))) \
-                SET output = apoc.map.removeKeys(properties(old), coalesce(skipProperties, [])) \
-                CALL (old, output, withRelationships) { \
-                  MATCH (old)-[r]->(other) WHERE withRelationships AND other <> old \
-                  CREATE (output)-[copy:$(type(r))]->(other) SET copy = properties(r) } \
-                CALL (old, output, withRelationships) { \
-                  MATCH (old)<-[r]-(other) WHERE withRelationships AND other <> old \
-                  CREATE (output)<-[copy:$(type(r))]-(other) SET copy = properties(r) } \
-                RETURN id(old) AS input, output, null AS error",
-    },
-    Entry {
-        name: "apoc.refactor.from",
-        description: "Replaces a relationship with a copy that starts at `newNode`. The copy has a new ID.",
-        parameters: &[
-            ("rel", Relationship),
-            ("newNode", Node),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: CHANGED,
-        writes: true,
-        query: "WITH rel, newNode AS a, endNode(rel) AS b, id(rel) AS input WHERE rel IS NOT NULL \
-                CREATE (a)-[output:$(type(rel))]->(b) SET output = properties(rel) \
-                DELETE rel RETURN input, output, null AS error",
-    },
-    Entry {
-        name: "apoc.refactor.invert",
-        description: "Replaces a relationship with a copy in the opposite direction. The copy has a new ID.",
-        parameters: &[("rel", Relationship), ("config", Entries)],
-        required: 1,
-        results: CHANGED,
-        writes: true,
-        query: "WITH rel, startNode(rel) AS b, endNode(rel) AS a, id(rel) AS input WHERE rel IS NOT NULL \
-                CREATE (a)-[output:$(type(rel))]->(b) SET output = properties(rel) \
-                DELETE rel RETURN input, output, null AS error",
-    },
-    Entry {
-        name: "apoc.refactor.mergeNodes",
-        description: "Merges nodes into the first of them, which gets their labels, relationships and properties. \
-                      `properties` is 'overwrite', 'discard' or 'combine', for all or by key; `mergeRels` makes one of \
-                      relationships that become alike.",
-        parameters: &[("nodes", List), ("config", Entries)],
-        required: 1,
-        results: NODE,
-        writes: true,
-        query: "WITH ` nodes`(nodes) AS all, coalesce(config, {}) AS config \
-                WITH all[0] AS node, all[1..] AS others, config, ` merged`(all, config) AS merged, \
-                  reduce(names = [], one IN all | names + labels(one)) AS names \
-                WHERE node IS NOT NULL \
-                CALL (node, others, config) { \
-                  UNWIND others AS other MATCH (other)-[r]-() \
-                  WITH DISTINCT r, node, others, config \
-                  WITH r, startNode(r) = endNode(r) AS wasSelf, config, \
-                    CASE WHEN startNode(r) IN others THEN node ELSE startNode(r) END AS a, \
-                    CASE WHEN endNode(r) IN others THEN node ELSE endNode(r) END AS b \
-                  WHERE a <> b OR CASE WHEN wasSelf THEN coalesce(config.preserveExistingSelfRels, true) \
-                    ELSE coalesce(config.produceSelfRel, true) END \
-                  CREATE (a)-[copy:$(type(r))]->(b) SET copy = properties(r) } \
-                FOREACH (other IN others | DETACH DELETE other) \
-                SET node = merged SET node:$(names) \
-                CALL (node, config) { \
-                  MATCH (node)-[r]-() WHERE coalesce(config.mergeRels, false) \
-                  WITH startNode(r) AS a, endNode(r) AS b, type(r) AS name, config, collect(DISTINCT r) AS alike \
-                  WHERE size(alike) > 1 \
-                  WITH alike[0] AS kept, alike[1..] AS gone, ` merged`(alike, config) AS merged \
-                  SET kept = merged FOREACH (r IN gone | DELETE r) } \
-                RETURN node",
-    },
-    Entry {
-        name: "apoc.refactor.mergeRelationships",
-        description: "Merges relationships into the first of them, which gets their properties, as with \
-                      `apoc.refactor.mergeNodes`.",
-        parameters: &[("rels", List), ("config", Entries)],
-        required: 1,
-        results: RELATIONSHIP,
-        writes: true,
-        query: "WITH ` relationships`(rels) AS all, coalesce(config, {}) AS config \
-                WITH all[0] AS rel, all[1..] AS gone, ` merged`(all, config) AS merged WHERE rel IS NOT NULL \
-                SET rel = merged FOREACH (r IN gone | DELETE r) RETURN rel",
-    },
-    Entry {
-        name: "apoc.refactor.rename.label",
-        description: "Gives another label to all nodes with a label, or to those of a list.",
-        parameters: &[("oldLabel", Text), ("newLabel", Text), ("nodes", List)],
-        required: 2,
-        results: RENAMED,
-        writes: true,
-        query: "MATCH (node:$(oldLabel)) WHERE size(coalesce(nodes, [])) = 0 OR node IN nodes \
-                SET node:$(newLabel) REMOVE node:$(oldLabel) \
-                RETURN count(*) AS total, count(*) AS committedOperations",
-    },
-    Entry {
-        name: "apoc.refactor.rename.nodeProperty",
-        description: "Gives another name to a property of all nodes that have it, or of those of a list.",
-        parameters: &[
-            ("oldName", Text),
-            ("newName", Text),
-            ("nodes", List),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: RENAMED,
-        writes: true,
-        query: "MATCH (node) WHERE node[oldName] IS NOT NULL AND (size(coalesce(nodes, [])) = 0 OR node IN nodes) \
-                SET node[newName] = node[oldName] REMOVE node[oldName] \
-                RETURN count(*) AS total, count(*) AS committedOperations",
-    },
-    Entry {
-        name: "apoc.refactor.rename.type",
-        description: "Gives another type to all relationships of a type, or to those of a list.",
-        parameters: &[
-            ("oldType", Text),
-            ("newType", Text),
-            ("rels", List),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: RENAMED,
-        writes: true,
-        query: "MATCH (a)-[old:$(oldType)]->(b) WHERE size(coalesce(rels, [])) = 0 OR old IN rels \
-                CREATE (a)-[new:$(newType)]->(b) SET new = properties(old) DELETE old \
-                RETURN count(*) AS total, count(*) AS committedOperations",
-    },
-    Entry {
-        name: "apoc.refactor.rename.typeProperty",
-        description: "Gives another name to a property of all relationships that have it, or of those of a list.",
-        parameters: &[
-            ("oldName", Text),
-            ("newName", Text),
-            ("rels", List),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: RENAMED,
-        writes: true,
-        query: "MATCH ()-[rel]->() WHERE rel[oldName] IS NOT NULL AND (size(coalesce(rels, [])) = 0 OR rel IN rels) \
-                SET rel[newName] = rel[oldName] REMOVE rel[oldName] \
-                RETURN count(*) AS total, count(*) AS committedOperations",
-    },
-    Entry {
-        name: "apoc.refactor.setType",
-        description: "Replaces a relationship with a copy of type `newType`. The copy has a new ID.",
-        parameters: &[
-            ("rel", Relationship),
-            ("newType", Text),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: CHANGED,
-        writes: true,
-        query: "WITH rel, newType, startNode(rel) AS a, endNode(rel) AS b, id(rel) AS input WHERE rel IS NOT NULL \
-                CREATE (a)-[output:$(newType)]->(b) SET output = properties(rel) \
-                DELETE rel RETURN input, output, null AS error",
-    },
-    Entry {
-        name: "apoc.refactor.to",
-        description: "Replaces a relationship with a copy that ends at `endNode`. The copy has a new ID.",
-        parameters: &[
-            ("rel", Relationship),
-            ("endNode", Node),
-            ("config", Entries),
-        ],
-        required: 2,
-        results: CHANGED,
-        writes: true,
-        query: "WITH rel, startNode(rel) AS a, endNode AS b, id(rel) AS input WHERE rel IS NOT NULL \
-                CREATE (a)-[output:$(type(rel))]->(b) SET output = properties(rel) \
-                DELETE rel RETURN input, output, null AS error",
-    },
-    Entry {
         name: "apoc.schema.properties.distinct",
         description: "The values that a property of the nodes with a label has, each once.",
         parameters: &[("label", Text), ("key", Text)],
@@ -572,14 +386,6 @@ static OWN: LazyLock<Vec<Function>> = LazyLock::new(|| {
             convert::json_text,
         ),
         entry(
-            " merged",
-            "The properties of elements in one map.",
-            [list("elements"), map_of("config")],
-            0,
-            Type::Map,
-            merged,
-        ),
-        entry(
             " nodes",
             "The nodes of a node, a list, numbers or element ids, each once.",
             [any("value")],
@@ -616,6 +422,28 @@ pub(crate) fn function(name: &str) -> Option<&'static Function> {
     OWN.iter().find(|function| function.name == name)
 }
 
+/// The nodes or relationships of an element, a list, numbers or element ids, each once.
+pub(crate) fn elements(
+    context: &CallContext<'_>,
+    value: &Value,
+    are_relationships: bool,
+) -> Result<Vec<ElementId>, QueryError> {
+    let mut all = Vec::new();
+    if are_relationships {
+        let mut found = Vec::new();
+        relationships(context, value, &mut found)?;
+        all.extend(found.iter().filter_map(|it| match it {
+            Value::Relationship(relationship) => Some(ElementId::from(relationship.id)),
+            _ => None,
+        }));
+    } else {
+        all.extend(nodes_of(context, value)?.into_iter().map(ElementId::from));
+    }
+    let mut seen = hashbrown::HashSet::new();
+    all.retain(|element| seen.insert(*element));
+    Ok(all)
+}
+
 fn relationships(
     context: &CallContext<'_>,
     value: &Value,
@@ -630,9 +458,7 @@ fn relationships(
             }
         }
         other => {
-            let Some(retrograph_graph::ids::ElementId::Relationship(id)) =
-                element_named(other, true)
-            else {
+            let Some(ElementId::Relationship(id)) = element_named(other, true) else {
                 return Err(super::wrong("relationships", other));
             };
             if context.read.relationship_exists(id)? {
@@ -644,75 +470,6 @@ fn relationships(
         }
     }
     Ok(())
-}
-
-/// The properties of elements in one map, the first element first, by what the settings say of keys that several have.
-fn merged(context: &mut CallContext<'_>, arguments: &[Value]) -> Result<Value, QueryError> {
-    let config = map_at(arguments, 1)?.cloned().unwrap_or_default();
-    let mut all = Map::default();
-    for element in items(arguments, 0)?.unwrap_or_default() {
-        let is_relationship = matches!(element, Value::Relationship(_));
-        for (key, value) in property::properties_of(context, element)? {
-            let Some(own) = all.get(&key) else {
-                all.insert(key, value);
-                continue;
-            };
-            let rule = match config.get("properties") {
-                None | Some(Value::Null) if is_relationship => "combine",
-                Some(Value::String(rule)) => rule,
-                Some(Value::Map(rules)) => {
-                    let mut found = "overwrite";
-                    for (pattern, rule) in rules.iter() {
-                        if let Value::String(rule) = rule
-                            && (**pattern == *key || regex::is_match(&key, pattern)?)
-                        {
-                            found = rule;
-                            if &**pattern != ".*" {
-                                break;
-                            }
-                        }
-                    }
-                    found
-                }
-                _ => "overwrite",
-            };
-            match rule {
-                "discard" => {}
-                "combine" => {
-                    let combined = combined(own, &value, config.get("singleElementAsArray"));
-                    all.insert(key, combined);
-                }
-                "overwrite" | "override" => drop(all.insert(key, value)),
-                other => {
-                    let message = format!(
-                        "properties are merged by 'overwrite', 'discard' or 'combine', not by '{other}'"
-                    );
-                    return Err(RuntimeError::argument(message).into());
-                }
-            }
-        }
-    }
-    Ok(map_from(all))
-}
-
-/// The values of two properties, each once: a list if they are several.
-fn combined(left: &Value, right: &Value, keeps_list: Option<&Value>) -> Value {
-    let mut values: Vec<Value> = Vec::new();
-    for side in [left, right] {
-        let items = match side {
-            Value::List(items) => items.to_vec(),
-            one => vec![one.clone()],
-        };
-        for item in items {
-            if !values.contains(&item) {
-                values.push(item);
-            }
-        }
-    }
-    match values.as_slice() {
-        [only] if keeps_list != Some(&Value::Bool(true)) => only.clone(),
-        _ => list_of(values),
-    }
 }
 
 #[cfg(test)]

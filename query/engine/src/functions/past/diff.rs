@@ -12,6 +12,7 @@ use retrograph_graph::{GraphRead, Holding, Period};
 
 use super::element::{change, entry, kind, state, with_times};
 use super::moment::{instant_named, state_at};
+use crate::base::determinism::Source;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::base::output::element_id;
@@ -31,6 +32,9 @@ pub(super) fn diff(
         Some(moment) => state_at(context, moment),
     };
     let (from, to) = (moment(arguments.first())?, moment(arguments.get(1))?);
+    if arguments.get(1).is_some_and(|to| !to.is_null()) {
+        context.drawn.note(Source::NamedVersion);
+    }
     // What was stated to begin or end between a commit and an instant counts.
     let view = |version, argument: Option<&Value>| -> Result<GraphRead, QueryError> {
         let view = read.at(version)?;

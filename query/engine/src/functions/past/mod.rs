@@ -27,6 +27,7 @@ use retrograph_graph::{CommitHeader, GraphRead};
 
 use super::temporal::instant_utc;
 use super::{CallContext, Procedure, Rows, text};
+use crate::base::determinism::Source;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::base::needs::Needs;
@@ -203,14 +204,29 @@ fn procedure(
 ) -> Procedure {
     let named = |(name, ty): &(&str, Type)| ((*name).to_owned(), ty.clone());
     let host = Arc::clone(host);
+    let name_column = results
+        .iter()
+        .copied()
+        .flatten()
+        .position(|(column, _)| *column == "actorName");
+    let (is_diff, reads_tokens) = (name == "graph.diff", name == "graph.committed");
     Procedure {
         name: name.to_owned(),
         description: description.to_owned(),
         parameters: parameters.iter().map(named).collect(),
         required,
         results: results.iter().copied().flatten().map(named).collect(),
-        needs: Needs::READ_PAST,
+        needs: Needs {
+            is_of_state: !reads_tokens,
+            ..Needs::READ_PAST
+        },
         body: Arc::new(move |context, arguments, _| {
+            if !is_diff {
+                context.drawn.note(Source::AllHistory);
+            }
+            if name_column.is_some_and(|column| context.asks_for(column)) {
+                context.drawn.note(Source::Present);
+            }
             context.later = Some(body(&host, context, arguments)?);
             Ok(())
         }),

@@ -13,6 +13,7 @@ use retrograph_graph::{GraphRead, IndexSort, RuleKind, TextSearch};
 use retrograph_text::{Analyzer, Query};
 
 use super::{procedure, with_arguments};
+use crate::base::determinism::Source;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::base::needs::Needs;
 use crate::base::types::Type;
@@ -82,7 +83,7 @@ fn query(
             (result.0.to_owned(), result.1),
             ("score".to_owned(), Type::Float),
         ],
-        needs: Needs::READ,
+        needs: Needs::READ.of_state(),
         body: Arc::new(move |context, arguments, _| {
             let rows = found(name, context, arguments, is_relationship)?;
             context.later = Some(rows);
@@ -167,6 +168,9 @@ fn found(
     let Some(index) = read.text_index(name) else {
         return Err(no_such_index(read, name));
     };
+    if index.definition().created > read.version() {
+        context.drawn.note(Source::Present);
+    }
     if index.definition().is_about_relationships() != is_relationship {
         let (of, other) = match is_relationship {
             true => ("nodes", "queryNodes"),

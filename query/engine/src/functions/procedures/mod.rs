@@ -138,6 +138,12 @@ impl Procedure {
         Self { needs, ..self }
     }
 
+    /// The same procedure, whose rows follow from its arguments and the state.
+    pub(super) fn of_state(self) -> Self {
+        let needs = self.needs.of_state();
+        self.needing(needs)
+    }
+
     /// The signature as documentation shows it: `db.labels() :: (label :: STRING)`.
     #[must_use]
     pub fn signature(&self) -> String {
@@ -219,7 +225,7 @@ fn catalog_procedures() -> Vec<Procedure> {
                 let labels = in_use::labels(context.read)?.into_iter();
                 names(labels.map(|(_, name)| name).collect(), sink)
             },
-        ),
+        ).of_state(),
         procedure(
             "db.relationshipTypes",
             "The relationship types in use: relationships of the view have them, or an index or a constraint is about \
@@ -229,7 +235,7 @@ fn catalog_procedures() -> Vec<Procedure> {
                 let types = in_use::types(context.read)?.into_iter();
                 names(types.map(|(_, name)| name).collect(), sink)
             },
-        ),
+        ).of_state(),
         procedure(
             "db.propertyKeys",
             "The property keys that something has or once had.",
@@ -239,7 +245,7 @@ fn catalog_procedures() -> Vec<Procedure> {
                 let keys = context.read.key_names()?;
                 names(keys.into_iter().map(|(_, name)| name).collect(), sink)
             },
-        ),
+        ).of_state(),
         procedure(
             "db.indexes",
             "The indexes of the view, those behind constraints included.",

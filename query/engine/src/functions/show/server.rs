@@ -31,6 +31,9 @@ pub(crate) fn described_databases(
     if let Some(authorizer) = &context.caller.authorizer {
         databases.retain(|database| authorizer.may_see(&database.name));
     }
+    if context.caller.is_tool {
+        databases.retain(|database| database.is_named(context.caller.origin.database()));
+    }
     if !is_known {
         databases.push(DatabaseDescription {
             name: context.caller.origin.database().into(),

@@ -87,6 +87,7 @@ impl Table<'_> {
                     self.texts.expression(value)
                 )
             }
+            Update::Then => "then".to_owned(),
             Update::AddLabels(slot, names) => {
                 format!("SET {}{}", self.texts.slot(*slot), labels(names))
             }

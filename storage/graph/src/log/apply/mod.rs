@@ -149,8 +149,7 @@ impl Machine {
             Some(bytes) => Some(Arc::new(Identity::decode(&mut Reader::new(&bytes))?)),
             None => None,
         };
-        let ledger = Ledger::open(Tiles(store), applied.leaves)
-            .map_err(|error| GraphError::corrupt("ledger tiles", error))?;
+        let ledger = Ledger::open(Tiles(store), applied.leaves).map_err(GraphError::of_ledger)?;
         let mut counts = HashMap::default();
         let prefix = statistic_prefix();
         let end = prefix_end(&prefix);

@@ -117,7 +117,7 @@ impl RowsSought<'_> {
     }
 
     /// Whether what a row keeps is what is sought.
-    pub(super) fn accepts(&self, kept: &[u8]) -> bool {
+    pub(crate) fn accepts(&self, kept: &[u8]) -> bool {
         match self {
             Self::Values(..) => true,
             Self::Containing(part) => text_in_key(kept).is_some_and(|text| text.contains(part)),

@@ -40,6 +40,11 @@ const EFFECT_BYTES: usize = 12;
 /// About what an element takes in the table of elements.
 const ELEMENT_MEMORY: usize = size_of::<ElementId>() + size_of::<Written>() + 16;
 
+/// What it takes to apply a change of a stored element: the rows that are read, those of the history, and the store's copy of the batch.
+const NODE_APPLY_MEMORY: usize = 384;
+/// The same for a relationship, which also has a row at each of its ends.
+const RELATIONSHIP_APPLY_MEMORY: usize = 1_280;
+
 /// About what a state takes beside what is in it: its places in the list of its element and in the journal,
 /// and what is allocated for it.
 const STATE_MEMORY: usize =
@@ -124,12 +129,16 @@ impl Written {
         }
     }
 
-    /// About what it takes in memory, without the states of the transaction.
+    /// About what it takes in memory, without the states of the transaction, and what applying its change will take on every member.
     fn memory(&self) -> usize {
         let base = self.base.as_ref();
         ELEMENT_MEMORY
             + base.map_or(0, |(_, state)| {
-                size_of::<ElementState>() + memory_of_state(state)
+                let rows = match **state {
+                    ElementState::Node { .. } => NODE_APPLY_MEMORY,
+                    ElementState::Relationship { .. } => RELATIONSHIP_APPLY_MEMORY,
+                };
+                size_of::<ElementState>() + rows + 2 * memory_of_state(state)
             })
     }
 

@@ -1,6 +1,7 @@
 //! The trusted part of a view: its fields, the views derived from it, and the filtered primitives.
 
 mod changes;
+mod dropped;
 mod elements;
 mod mask;
 mod metadata;
@@ -11,6 +12,7 @@ mod searches;
 use std::sync::Arc;
 
 pub(super) use self::changes::{History, VisibleHistory};
+pub use self::dropped::DroppedRows;
 use self::mask::Mask;
 use super::Result;
 use crate::error::GraphError;

@@ -15,6 +15,7 @@ use super::seek::{bound, is_bound, is_findable};
 use super::{draw_label, known, seek_early_stop};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::exec::batch::Batch;
+use crate::exec::caches::dropped_rows;
 use crate::exec::context::Context;
 use crate::exec::expressions::eval;
 use crate::exec::live_slots::Live;
@@ -284,6 +285,16 @@ impl Drawing<'_, '_> {
         rest: &mut Rest<'_>,
     ) -> Result<Option<Flow>, QueryError> {
         let (index, found) = (self.operator.seek.index, self.operator.found);
+        if let Some(rows) = dropped_rows(index, context)? {
+            return draw_found(
+                &rows.seek(sought),
+                found,
+                (self.expander, self.row),
+                context,
+                rest,
+            )
+            .map(Some);
+        }
         if let Some(flow) = seek_early_stop::draw(
             (index, sought),
             found,
@@ -370,4 +381,22 @@ pub(super) fn add_found(
         false => ids.for_each(|id| add(id, [NodeId(0); 2])),
     }
     Ok(())
+}
+
+/// Passes on elements that were found without the rows of their index.
+pub(super) fn draw_found(
+    elements: &[ElementId],
+    found: Found,
+    (expander, row): (&mut RowExpander<'_>, u32),
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    for element in elements {
+        context.tick(1)?;
+        add_found(std::slice::from_ref(element), found, expander, row, context)?;
+        if expander.flush_full(context, rest)? == Flow::Stop {
+            return Ok(Flow::Stop);
+        }
+    }
+    Ok(Flow::More)
 }

@@ -15,9 +15,11 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{Column, GraphError, GraphRead, NextProperty, RowsSought, ScanCursor};
 use smallvec::SmallVec;
 
+use super::composite_seek::draw_found;
 use super::{Computed, draw_label, draw_nodes, known, node_expander, seek_early_stop};
 use crate::base::error::{QueryError, RuntimeError};
 use crate::exec::batch::{BATCH_ROWS_FIRST, BATCH_ROWS_MAX, Batch};
+use crate::exec::caches::dropped_rows;
 use crate::exec::context::Context;
 use crate::exec::expressions::{eval, used};
 use crate::exec::live_slots::Live;
@@ -410,6 +412,27 @@ fn seek_row(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
+    if let Some(rows) = dropped_rows(sought.index, context)? {
+        let found = match entry {
+            Entry::Values(values) => Vec::from_iter(values.iter().flat_map(|value| {
+                rows.seek(&RowsSought::Values(
+                    std::slice::from_ref(value),
+                    NextProperty::Any,
+                ))
+            })),
+            _ => entry
+                .range()
+                .map(|range| rows.seek(&range))
+                .unwrap_or_default(),
+        };
+        return draw_found(
+            &found,
+            Found::Node(sought.node),
+            (expander, row),
+            context,
+            rest,
+        );
+    }
     if let Some(rows) = entry.range()
         && let Some(flow) = seek_early_stop::draw(
             (sought.index, &rows),

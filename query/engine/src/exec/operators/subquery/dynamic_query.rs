@@ -1,8 +1,9 @@
 //! Queries that a procedure is given as text: they run as a part of the query that calls it.
 
 use retrograph_graph::ids::{ElementId, SystemTime};
-use retrograph_graph::value::Value;
-use retrograph_graph::{ElementState, GraphRead, Holding, Period};
+use retrograph_graph::transaction::Writing;
+use retrograph_graph::value::{NodeRef, RelationshipRef, Value};
+use retrograph_graph::{ElementState, GraphRead, Holding, Period, Transaction};
 
 use crate::base::csv::JsonFile;
 use crate::base::error::QueryError;
@@ -12,8 +13,8 @@ use crate::exec::context::{Context, Limits};
 use crate::exec::live_slots::Live;
 use crate::exec::operators::write;
 use crate::exec::pipeline::{Flow, run_nested, states_of};
-use crate::functions::apoc::files;
 use crate::functions::apoc::running::{May, Rows, Runner, Task};
+use crate::functions::apoc::{files, written};
 use crate::plan::{Plan, Slot};
 use crate::rules::RuleSettings;
 
@@ -116,6 +117,64 @@ impl Runner for Inner<'_, '_> {
         context.counters.properties_set += added.len() as u64;
         context.charge_changes("Extend")?;
         Ok(added)
+    }
+
+    fn writer(&self) -> Result<(&Transaction, Writing), QueryError> {
+        self.0.writer(self.1)
+    }
+
+    fn count(&mut self, count: &dyn Fn(&mut Counters)) -> Result<(), QueryError> {
+        count(&mut self.0.counters);
+        self.0.tick(1)?;
+        self.0.charge_changes("Refactor")
+    }
+
+    fn delete(&mut self, element: ElementId) -> Result<(), QueryError> {
+        let Self(context, clause) = self;
+        let (transaction, writing) = context.writer(*clause)?;
+        match element {
+            ElementId::Node(id) => {
+                transaction.delete_node(writing, id)?;
+                context.deleted_mut().nodes.insert(id);
+            }
+            ElementId::Relationship(id) => {
+                let ends = transaction.read().ends(id)?;
+                transaction.delete_relationship(writing, id)?;
+                ends.into_iter()
+                    .for_each(|ends| context.note_deleted(id, ends));
+            }
+        }
+        self.count(&|counters| match element {
+            ElementId::Node(_) => counters.nodes_deleted += 1,
+            ElementId::Relationship(_) => counters.relationships_deleted += 1,
+        })
+    }
+
+    fn elements(
+        &self,
+        value: &Value,
+        are_relationships: bool,
+    ) -> Result<Vec<ElementId>, QueryError> {
+        let given = match value {
+            Value::List(items) => items,
+            one => std::slice::from_ref(one),
+        };
+        for item in given
+            .iter()
+            .filter(|item| matches!(item, Value::Node(_) | Value::Relationship(_)))
+        {
+            write::target(item, self.0)?;
+        }
+        self.0
+            .call(|functions| written::elements(functions, value, are_relationships))
+    }
+
+    fn value_of(&self, element: ElementId) -> Value {
+        let view = self.0.call(|functions| functions.number);
+        match element {
+            ElementId::Node(id) => Value::Node(NodeRef { id, view }),
+            ElementId::Relationship(id) => Value::Relationship(RelationshipRef { id, view }),
+        }
     }
 
     fn hold(&mut self, element: ElementId, times: &[Holding]) -> Result<(), QueryError> {

@@ -10,26 +10,27 @@ use crate::base::error::QueryError;
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
 use crate::exec::expressions::eval;
-use crate::exec::operators::write::{apply_update, element_in, target};
+use crate::exec::operators::write::{Items, compute, element_in, target};
 use crate::exec::vector::Vector;
 use crate::plan::operator::Update;
 use crate::plan::slots::Uses;
 
-/// Applies an update to one row.
-pub(crate) fn apply_by_pieces(
-    update: &Update,
+/// Computes what an update is to write for one row.
+pub(crate) fn compute_by_pieces<'u>(
+    update: &'u Update,
     clause: u16,
     one: &Batch,
     context: &mut Context<'_>,
+    items: &mut Items<'u>,
 ) -> Result<(), QueryError> {
     let Some(valid) = context.stated.valid else {
-        return apply_update(update, clause, one, context);
+        return compute(update, one, context).map(|item| items.push(item));
     };
     let (of, read) = match update {
         Update::Property(of, _, value) => (eval(of, one, context)?.get(0), [value, value]),
         Update::Dynamic(of, key, value) => (eval(of, one, context)?.get(0), [key, value]),
         Update::Replace(of, value) | Update::Extend(of, value) => (one.get(*of, 0), [value, value]),
-        _ => return apply_update(update, clause, one, context),
+        _ => return compute(update, one, context).map(|item| items.push(item)),
     };
     let mut uses = Uses::default();
     read.into_iter().for_each(|part| uses.expression(part));
@@ -41,7 +42,7 @@ pub(crate) fn apply_by_pieces(
         None => Vec::new(),
     };
     if pieces.is_empty() {
-        return apply_update(update, clause, one, context);
+        return compute(update, one, context).map(|item| items.push(item));
     }
     if valid.from < context.writer(clause)?.0.began() {
         // The message of an error could tell a value of the past.
@@ -67,7 +68,7 @@ pub(crate) fn apply_by_pieces(
             then.set(*slot, Vector::Constant(seen.clone()));
         }
         context.stated.valid = Some(piece);
-        apply_update(update, clause, &then, context)
+        compute(update, &then, context).map(|item| items.push(item))
     });
     context.stated.valid = Some(valid);
     done

@@ -69,6 +69,9 @@ pub(crate) fn resolve(
     } else {
         None
     };
+    if version.is_some() {
+        context.drawn.note(Source::NamedVersion);
+    }
     let Some(time) = &clause.valid_time else {
         return Ok(version.map(|version| Moment {
             valid,
@@ -157,6 +160,9 @@ fn versions(range: &VersionRange, context: &mut Context<'_>) -> Result<[Version;
             Err(GraphError::FutureInstant { .. })
         ),
     };
+    if !is_open {
+        context.drawn.note(Source::NamedVersion);
+    }
     if is_open || from.is_null() {
         let first = match &from {
             // Before the first commit there was nothing.

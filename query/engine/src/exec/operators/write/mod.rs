@@ -17,7 +17,7 @@ use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, NodeRef, RelationshipRef, Value, ViewNumber};
 use retrograph_graph::{ElementState, GraphError, Transaction};
 
-use super::temporal::portions::apply_by_pieces;
+use super::temporal::portions::compute_by_pieces;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::exec::batch::Batch;
 use crate::exec::context::Context;
@@ -29,6 +29,8 @@ use crate::plan::expression::{KeyToken, LabelToken};
 use crate::plan::operator::Update;
 use crate::plan::slots::Uses;
 use crate::plan::{Expression, Slot};
+use retrograph_graph::Period;
+use smallvec::SmallVec;
 
 /// A property value as it may be stored.
 fn storable(key: &str, value: Value) -> Result<Value, QueryError> {
@@ -164,8 +166,8 @@ pub(crate) fn update(
             _ => Cow::Owned(batch.row(row, &*slots)),
         };
         updated = context.tick(1).and_then(|()| {
-            let mut updates = updates.iter();
-            updates.try_for_each(|update| apply_by_pieces(update, clause, &one, context))?;
+            let mut sets = updates.split(|update| matches!(update, Update::Then));
+            sets.try_for_each(|items| set_at_once(items, clause, &one, context))?;
             context.charge_changes("Update")
         });
         if updated.is_err() {
@@ -186,7 +188,7 @@ pub(super) fn element_in(value: &Value) -> Option<ElementId> {
 }
 
 /// The element that an update is about; `None` for null.
-pub(super) fn target(
+pub(crate) fn target(
     value: &Value,
     context: &Context<'_>,
 ) -> Result<Option<ElementId>, QueryError> {
@@ -209,10 +211,79 @@ pub(super) fn target(
     Ok(Some(element))
 }
 
-pub(super) fn apply_update(
-    update: &Update,
+/// What an update is to write.
+pub(crate) struct Computed<'u> {
+    update: &'u Update,
+    of: Value,
+    key: Value,
+    value: Value,
+    /// The piece of valid time for which the value was computed.
+    period: Option<Period>,
+}
+
+/// The computed items of one SET.
+pub(crate) type Items<'u> = SmallVec<Computed<'u>, 4>;
+
+/// Computes all items of one SET for a row, and then writes them, so that `SET n.a = n.b, n.b = n.a` swaps.
+fn set_at_once(
+    updates: &[Update],
     clause: u16,
     one: &Batch,
+    context: &mut Context<'_>,
+) -> Result<(), QueryError> {
+    let mut items = Items::new();
+    for update in updates {
+        compute_by_pieces(update, clause, one, context, &mut items)?;
+    }
+    let valid = context.stated.valid;
+    let done = items.into_iter().try_for_each(|item| {
+        context.stated.valid = item.period;
+        apply_update(item, clause, context)
+    });
+    context.stated.valid = valid;
+    done
+}
+
+pub(super) fn compute<'u>(
+    update: &'u Update,
+    one: &Batch,
+    context: &mut Context<'_>,
+) -> Result<Computed<'u>, QueryError> {
+    let mut value_of = |expression| Ok::<_, QueryError>(eval(expression, one, context)?.get(0));
+    let (of, key, mut value) = match update {
+        Update::Property(of, _, value) => (value_of(of)?, Value::Null, value_of(value)?),
+        Update::Dynamic(of, key, value) => (value_of(of)?, value_of(key)?, value_of(value)?),
+        Update::AddDynamicLabels(of, value)
+        | Update::RemoveDynamicLabels(of, value)
+        | Update::Replace(of, value)
+        | Update::Extend(of, value) => (one.get(*of, 0), Value::Null, value_of(value)?),
+        Update::AddLabels(of, _) | Update::RemoveLabels(of, _) => {
+            (one.get(*of, 0), Value::Null, Value::Null)
+        }
+        Update::Then => Default::default(),
+    };
+    if matches!(update, Update::Replace(..) | Update::Extend(..)) && target(&of, context)?.is_some()
+    {
+        value = Value::Map(properties_of(&value, context)?);
+    }
+    Ok(Computed {
+        update,
+        of,
+        key,
+        value,
+        period: context.stated.valid,
+    })
+}
+
+fn apply_update(
+    Computed {
+        update,
+        of,
+        key,
+        value,
+        period,
+    }: Computed<'_>,
+    clause: u16,
     context: &mut Context<'_>,
 ) -> Result<(), QueryError> {
     let (transaction, writing) = context.writer(clause)?;
@@ -233,9 +304,8 @@ pub(super) fn apply_update(
                     .is_some_and(|all| all.contains(&label))))
     };
     match update {
-        Update::Property(of, key, value) => {
-            let of = eval(of, one, context)?.get(0);
-            let value = eval(value, one, context)?.get(0);
+        Update::Then => {}
+        Update::Property(_, key, _) => {
             let Some(element) = target(&of, context)? else {
                 return Ok(());
             };
@@ -246,10 +316,7 @@ pub(super) fn apply_update(
                 transaction.set_property(writing.clone(), element, id, value)?;
             }
         }
-        Update::Dynamic(of, key, value) => {
-            let of = eval(of, one, context)?.get(0);
-            let key = eval(key, one, context)?.get(0);
-            let value = eval(value, one, context)?.get(0);
+        Update::Dynamic(..) => {
             let Some(element) = target(&of, context)? else {
                 return Ok(());
             };
@@ -267,19 +334,27 @@ pub(super) fn apply_update(
                 transaction.set_property(writing.clone(), element, id, value)?;
             }
         }
-        Update::AddDynamicLabels(of, names) => {
-            let names = names_of(&eval(names, one, context)?.get(0))?;
-            let tokens: Vec<LabelToken> = names.into_iter().map(unknown_token).collect();
-            return apply_update(&Update::AddLabels(*of, tokens), clause, one, context);
+        Update::AddDynamicLabels(slot, _) | Update::RemoveDynamicLabels(slot, _) => {
+            let tokens: Vec<LabelToken> =
+                names_of(&value)?.into_iter().map(unknown_token).collect();
+            let update = &match update {
+                Update::AddDynamicLabels(..) => Update::AddLabels(*slot, tokens),
+                _ => Update::RemoveLabels(*slot, tokens),
+            };
+            return apply_update(
+                Computed {
+                    update,
+                    of,
+                    key,
+                    value,
+                    period,
+                },
+                clause,
+                context,
+            );
         }
-        Update::RemoveDynamicLabels(of, names) => {
-            let names = names_of(&eval(names, one, context)?.get(0))?;
-            let tokens: Vec<LabelToken> = names.into_iter().map(unknown_token).collect();
-            return apply_update(&Update::RemoveLabels(*of, tokens), clause, one, context);
-        }
-        Update::Replace(of, value) => {
-            let value = eval(value, one, context)?.get(0);
-            let Some(element) = target(&one.get(*of, 0), context)? else {
+        Update::Replace(..) => {
+            let Some(element) = target(&of, context)? else {
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
@@ -295,9 +370,8 @@ pub(super) fn apply_update(
             context.counters.properties_set += (properties.len() + removed) as u64;
             transaction.replace_properties(writing, element, properties)?;
         }
-        Update::Extend(of, value) => {
-            let value = eval(value, one, context)?.get(0);
-            let Some(element) = target(&one.get(*of, 0), context)? else {
+        Update::Extend(..) => {
+            let Some(element) = target(&of, context)? else {
                 return Ok(());
             };
             let map = properties_of(&value, context)?;
@@ -314,8 +388,8 @@ pub(super) fn apply_update(
                 transaction.set_properties(writing, element, &properties)?;
             }
         }
-        Update::AddLabels(of, labels) => {
-            let Some(node) = target_node(&one.get(*of, 0), context)? else {
+        Update::AddLabels(_, labels) => {
+            let Some(node) = target_node(&of, context)? else {
                 return Ok(());
             };
             let mut new = Vec::new();
@@ -329,8 +403,8 @@ pub(super) fn apply_update(
                 transaction.add_labels(writing, node, &new)?;
             }
         }
-        Update::RemoveLabels(of, labels) => {
-            let Some(node) = target_node(&one.get(*of, 0), context)? else {
+        Update::RemoveLabels(_, labels) => {
+            let Some(node) = target_node(&of, context)? else {
                 return Ok(());
             };
             let mut old = Vec::new();

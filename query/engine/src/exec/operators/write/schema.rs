@@ -7,6 +7,8 @@ use retrograph_graph::{
     GoOn, GraphError, IndexSort, RuleDefinition, RuleKind, Target, Transaction,
 };
 
+use crate::base::access::Access;
+use crate::base::authorizer::RequiredPrivileges;
 use crate::base::error::{QueryError, RuntimeError};
 use crate::base::schema_items::LOOKUPS;
 use crate::base::vector_index;
@@ -85,6 +87,7 @@ pub(crate) fn change(change: &SchemaChange, context: &mut Context<'_>) -> Result
             let made = while_allowed(context, |go_on| {
                 transaction.create_rule_while(&name, targets, keys, *kind, go_on)
             })?;
+            let made = made.map_err(|error| without_values(error, context));
             let count = match kind.is_constraint() {
                 true => &mut context.counters.constraints_added,
                 false => &mut context.counters.indexes_added,
@@ -210,4 +213,20 @@ fn was_dropped(result: Result<(), GraphError>, if_exists: bool) -> Result<bool, 
         Err(GraphError::NoSuchSchema { .. }) if if_exists => Ok(false),
         Err(error) => Err(error.into()),
     }
+}
+
+/// The right to change the schema does not include reading, so an error about existing data then quotes no value.
+fn without_values(mut error: GraphError, context: &Context<'_>) -> GraphError {
+    let authorizer = context.caller.and_then(|caller| caller.authorizer.as_ref());
+    if authorizer.is_some_and(|it| {
+        it.authorize(&RequiredPrivileges::only(Access::Read))
+            .is_err()
+    }) {
+        match &mut error {
+            GraphError::NotUnique { values, .. } => *values = "the same values".into(),
+            GraphError::PropertyOfWrongType { value, .. } => *value = "its present value".into(),
+            _ => {}
+        }
+    }
+    error
 }

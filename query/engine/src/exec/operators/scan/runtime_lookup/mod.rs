@@ -36,6 +36,16 @@ const FOUND_PART: usize = 16;
 /// But no more than these are found beyond that: a LIMIT may end a scan for a common value at once.
 const FOUND_MAX: usize = 1024;
 
+/// Whether the planner has left it to the executor to find an index for a test.
+fn is_left_open(test: &Expression, context: &Context<'_>) -> bool {
+    depends_on_values(test)
+        || context.rules.is_fixed
+            && matches!(
+                test,
+                Expression::Compare(..) | Expression::In(..) | Expression::StringTest(..)
+            )
+}
+
 /// Runs a scan of what the planner has named.
 pub(crate) fn scan(
     scan: &NodeScan<'_>,
@@ -43,7 +53,7 @@ pub(crate) fn scan(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    match leading(rest.steps()).any(depends_on_values) {
+    match leading(rest.steps()).any(|test| is_left_open(test, context)) {
         true => scan_or_look_up(scan, batch, context, rest),
         false => join::nodes::scan(scan, batch, context, rest),
     }
@@ -135,7 +145,7 @@ pub(super) fn range_of(
     (row, steps): (&Batch, &[Step]),
     context: &mut Context<'_>,
 ) -> Result<Option<ValueRange>, QueryError> {
-    if !leading(steps).any(depends_on_values) {
+    if !leading(steps).any(|test| is_left_open(test, context)) {
         return Ok(None);
     }
     let analysis = Analysis::new(scan, row.clone(), Served::Only(key), FOUND_MAX);
