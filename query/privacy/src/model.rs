@@ -88,9 +88,9 @@ impl Ownership {
 /// A query that finds where a graph contradicts its model.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// It returns the number of such nodes, and the element id of one.
+    /// It returns the number of such elements, and the element id of one.
     pub query: String,
-    /// What is wrong with them, as the end of a sentence that begins with "3 nodes".
+    /// What is wrong with them, as the end of a sentence that begins with "3 elements".
     pub problem: String,
 }
 
@@ -101,9 +101,9 @@ pub struct Model {
     pub(crate) owns: Vec<Ownership>,
     pub(crate) public: BTreeSet<Arc<str>>,
     /// How many rows of one unit count in one group.
-    pub(crate) rows_per_unit: u64,
+    pub(crate) rows_per_unit: Option<u64>,
     /// In how many groups one unit counts.
-    pub(crate) groups_per_unit: u64,
+    pub(crate) groups_per_unit: Option<u64>,
     /// By `Label.property` or `TYPE.property`.
     pub(crate) bounds: BTreeMap<Arc<str>, [i64; 2]>,
     pub(crate) keys: BTreeMap<Arc<str>, BTreeSet<Key>>,
@@ -133,8 +133,8 @@ impl Model {
             ));
         };
         let limit = |name: &str| match *field(name) {
-            Value::Null => Ok(1),
-            Value::Int(limit @ 1..=CONTRIBUTIONS_MAX) => Ok(limit.cast_unsigned()),
+            Value::Null => Ok(None),
+            Value::Int(limit @ 1..=CONTRIBUTIONS_MAX) => Ok(Some(limit.cast_unsigned())),
             _ => Err(wrong(name, "an integer from 1 to 10000")),
         };
         let patterns =
@@ -155,6 +155,49 @@ impl Model {
         };
         model.check_labels()?;
         Ok(model)
+    }
+
+    /// Refuses a model in which a unit can have several rows, unless it says how many of them count. Models that were released
+    /// without saying so stay readable, and [`Plan`](crate::Plan) refuses the queries that would need the limits.
+    ///
+    /// # Errors
+    /// A limit is missing.
+    pub fn check_limits(&self) -> Result<(), Refused> {
+        let has_rows = !self.owns.is_empty() || !self.public.is_empty();
+        match has_rows && self.rows_per_unit.and(self.groups_per_unit).is_none() {
+            true => Err(Refused(
+                "a privacy model with `owns` or `public` must state `rowsPerUnit` and `groupsPerUnit`: how many rows of one unit count in \
+                 a group, and in how many groups. Rows beyond these limits are left out of every answer, and higher limits need more noise"
+                    .to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    /// For each owned label, a query that returns how many such nodes the units own, how many of those `rowsPerUnit` leaves out
+    /// of a count, and the most that one unit owns.
+    #[must_use]
+    pub fn cuts(&self) -> Vec<(Arc<str>, String)> {
+        let limit = self.rows_per_unit.unwrap_or(1);
+        let query = |last: &Ownership| {
+            let chain = Vec::from_iter(std::iter::successors(Some(last), |step| {
+                self.ownership_of(&step.owner)
+            }));
+            let steps = chain
+                .iter()
+                .enumerate()
+                .map(|(at, step)| step.pattern(&format!("n{}", at + 1), &format!("n{at}")));
+            format!(
+                "MATCH {} WITH n{} AS unit, count(*) AS owned \
+                 RETURN sum(owned), sum(CASE WHEN owned > {limit} THEN owned - {limit} ELSE 0 END), max(owned)",
+                Vec::from_iter(steps).join(", "),
+                chain.len()
+            )
+        };
+        self.owns
+            .iter()
+            .map(|last| (Arc::clone(&last.owned), query(last)))
+            .collect()
     }
 
     fn check_labels(&self) -> Result<(), Refused> {
@@ -214,7 +257,19 @@ impl Model {
                 ownership.owned
             ),
         });
-        overlaps.chain(shared).collect()
+        // Sums are of integers, and rounding would shift them by more than their interval says.
+        let names = self
+            .bounds
+            .keys()
+            .filter_map(|name| Some((name, name.split_once('.')?)));
+        let fractions = names.flat_map(|(name, (label, key))| {
+            let (label, value) = (quoted(label), format!("n.{}", quoted(key)));
+            [format!("(n:{label})"), format!("()-[n:{label}]->()")].map(|pattern| Check {
+                query: format!("MATCH {pattern} WHERE CASE WHEN {value} IS :: FLOAT NOT NULL THEN {value} > floor({value}) END {FOUND}"),
+                problem: format!("have a fraction in `{name}`, which sums cannot keep (store it in a smaller unit, such as cents)"),
+            })
+        });
+        overlaps.chain(shared).chain(fractions).collect()
     }
 }
 

@@ -56,6 +56,7 @@ pub struct Plan {
     pub(crate) layout: Vec<bool>,
     pub(crate) rows_per_unit: u64,
     pub(crate) groups_per_unit: u64,
+    is_limited: bool,
 }
 
 fn refused(error: Diagnostic) -> Refused {
@@ -147,7 +148,19 @@ impl Plan {
         }
         // A pattern without relationships has one row for each unit.
         let has_rows = !query.pattern.relationships.is_empty();
-        let or_one = |limit: u64| if has_rows { limit } else { 1 };
+        let is_limited = has_rows && matches!(mechanism, Mechanism::Noise(_));
+        let counts_rows = measures
+            .iter()
+            .any(|measure| !matches!(measure, Measure::Units));
+        let limit = |name: &str, declared: Option<u64>, is_needed: bool| match declared {
+            None if is_limited && is_needed => Err(Refused(format!(
+                "the model of this release does not state `{name}`, so the answer could leave out most of the data; ask the owner of the \
+                 graph to declare it and make a new release"
+            ))),
+            declared => Ok(declared.filter(|_| has_rows).unwrap_or(1)),
+        };
+        let rows_per_unit = limit("rowsPerUnit", model.rows_per_unit, counts_rows)?;
+        let groups_per_unit = limit("groupsPerUnit", model.groups_per_unit, groups != Some(1))?;
         Ok(Self {
             mechanism: match mechanism {
                 // Declared keys need no threshold, so no δ is spent.
@@ -165,13 +178,17 @@ impl Plan {
             conditions: query.conditions,
             keys,
             measures,
-            rows_per_unit: or_one(model.rows_per_unit),
-            groups_per_unit: or_one(
-                model
-                    .groups_per_unit
-                    .min(groups.map_or(u64::MAX, |groups| groups as u64)),
-            ),
+            rows_per_unit,
+            groups_per_unit: groups_per_unit.min(groups.map_or(u64::MAX, |groups| groups as u64)),
+            is_limited,
         })
+    }
+
+    /// How many rows of one unit count in a group, and in how many groups, if the answer may leave out rows for that.
+    #[must_use]
+    pub fn limits(&self) -> Option<[u64; 2]> {
+        self.is_limited
+            .then_some([self.rows_per_unit, self.groups_per_unit])
     }
 
     /// Whether all groups are known without the data.

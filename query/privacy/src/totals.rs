@@ -135,7 +135,9 @@ impl<'p> Totals<'p> {
             }
         };
         for (tally, measure) in groups[place].2.iter_mut().zip(&plan.measures) {
-            if let Some(value) = contribution(measure, row) {
+            if let Some(value) =
+                contribution(measure, row, matches!(plan.mechanism, Mechanism::Noise(_)))
+            {
                 tally.rows += 1;
                 tally.sum += value;
             }
@@ -164,11 +166,16 @@ impl<'p> Totals<'p> {
 }
 
 /// What a row adds to the sum of a measure, if the row counts for it.
-fn contribution(measure: &Measure, row: &[Value]) -> Option<i128> {
+fn contribution(measure: &Measure, row: &[Value], is_noisy: bool) -> Option<i128> {
     let clamped = |column: usize, [low, high]: [i64; 2]| {
         let value = match row.get(column)? {
             Value::Int(int) => *int,
-            other => number(other).filter(|float| !float.is_nan())?.round() as i64,
+            // Only a release from before fractions were refused has one. Rounding at random keeps its sums unbiased.
+            other => match number(other).filter(|float| !float.is_nan())? {
+                float if float.fract() == 0.0 => float as i64,
+                float if is_noisy => (float + rand::random::<f64>()).floor() as i64,
+                float => float.round() as i64,
+            },
         };
         Some(i128::from(value.clamp(low, high)))
     };

@@ -128,7 +128,8 @@ pub(crate) fn entries() -> Vec<Entry> {
             .does(self::declare),
         release
             .gives("version", Type::Integer)
-            .rows(|call| Ok(vec![vec![stored(self::release(call)?.0)]])),
+            .gives("cutOff", Type::List(Box::new(Type::String)))
+            .rows(|call| Ok(vec![self::release(call)?])),
     ]
 }
 
@@ -141,7 +142,7 @@ fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
         .iter()
         .map(|(name, value)| (name.to_string(), value.clone()));
     let fields = Parameters::from_iter(fields);
-    Model::new(&fields)?;
+    Model::new(&fields)?.check_limits()?;
     // With an earlier format, a restored `system` could not be told from the original.
     database
         .require_policy_format()
@@ -167,7 +168,7 @@ fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
     declared.map(drop)
 }
 
-fn release(call: &Call<'_, '_>) -> Result<Version, QueryError> {
+fn release(call: &Call<'_, '_>) -> Result<Vec<Value>, QueryError> {
     let dataset = Dataset::of(call.directory.database(), &call.arguments.text(0)?)?;
     let name = call.arguments.text(1)?;
     if !(1..=63).contains(&name.len()) {
@@ -179,7 +180,7 @@ fn release(call: &Call<'_, '_>) -> Result<Version, QueryError> {
         _ => return Err(call.arguments.wrong(2, "the number of a version")),
     };
     let declared = dataset.record(&call.directory.records()?)?;
-    check(
+    let cut_off = check(
         call,
         &dataset,
         version,
@@ -219,16 +220,18 @@ fn release(call: &Call<'_, '_>) -> Result<Version, QueryError> {
                 parameters,
             )
         })?;
-    Ok(version)
+    Ok(vec![stored(version.0), Value::list(cut_off)])
 }
 
 /// Refuses a version that contradicts the model. The caller is an administrator, so the message may name a node.
+/// Returns what the limits of the model leave out of the answers, in words.
 fn check(
     call: &Call<'_, '_>,
     dataset: &Dataset,
     version: Version,
     model: &Model,
-) -> Result<(), QueryError> {
+) -> Result<Vec<Value>, QueryError> {
+    model.check_limits()?;
     let ending = (call.context.ending)();
     let options = RunOptions {
         as_of: Some(AsOf::Version(version)),
@@ -237,27 +240,41 @@ fn check(
         ..RunOptions::default()
     };
     dataset.graph.read_at(version)?;
-    for check in model.checks() {
+    let first_row = |query: &str| {
         let (engine, mut found) = (call.directory.database().engine(), Collected::default());
         engine.run(
             &dataset.graph,
-            &check.query,
+            query,
             &Parameters::new(),
             &options,
             &mut found,
         )?;
-        if let Some(
-            [
-                Output::Value(Value::Int(count @ 1..)),
-                Output::Value(Value::String(example)),
-            ],
-        ) = found.rows.first().map(Vec::as_slice)
+        Ok::<_, QueryError>(found.rows.into_iter().next().unwrap_or_default())
+    };
+    for check in model.checks() {
+        if let [
+            Output::Value(Value::Int(count @ 1..)),
+            Output::Value(Value::String(example)),
+        ] = &first_row(&check.query)?[..]
         {
             let problem = &check.problem;
             return Err(refused(format!(
-                "version {version} does not fit the privacy model: {count} nodes {problem}, such as {example}"
+                "version {version} does not fit the privacy model: {count} elements {problem}, such as {example}"
             )));
         }
     }
-    Ok(())
+    let mut cut_off = Vec::new();
+    for (label, query) in model.cuts() {
+        if let [
+            Output::Value(Value::Int(all)),
+            Output::Value(Value::Int(cut @ 1..)),
+            Output::Value(Value::Int(most)),
+        ] = &first_row(&query)?[..]
+        {
+            cut_off.push(Value::string(format!(
+                "`rowsPerUnit` leaves out {cut} of {all} `{label}` nodes; one unit owns {most}"
+            )));
+        }
+    }
+    Ok(cut_off)
 }

@@ -61,6 +61,12 @@ fn answer(budgets: &Budgets, call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             .model()
     })?;
     let release = chosen.ok_or_else(|| refused("the query reads no release"))?;
+    if let Some([rows, groups]) = plan.limits() {
+        call.context.drawn.remark(retrograph_cypher::Detail::ContributionsLimited, format!(
+            "at most {rows} rows of one unit count in a group, and a unit counts in at most {groups} groups; the interval does not cover \
+             the rows beyond these limits"
+        ));
+    }
 
     // The key has nothing of the data: an answer that is reused because nothing has changed would tell just that.
     let question = Parameters::from([
