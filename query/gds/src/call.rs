@@ -153,7 +153,7 @@ impl<'c> Call<'_, 'c> {
     /// The projection that the first argument names.
     pub fn projection(&self) -> Result<Arc<Projection>, QueryError> {
         self.catalog
-            .get(&self.owner()?, &self.text(0, "the name of a projection")?)
+            .get(self, &self.text(0, "the name of a projection")?)
     }
 
     /// Holds what follows to the time and the memory of the query.

@@ -1,11 +1,14 @@
 //! The projections of all users on this member.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use retrograph_engine::functions::CallContext;
-use retrograph_engine::{QueryError, Reservation, ViewRequest};
+use retrograph_engine::plan::Access;
+use retrograph_engine::{QueryError, RequiredPrivileges, Reservation, ViewRequest};
+use retrograph_graph::GraphRead;
+use retrograph_graph::ids::{ElementId, Version};
 use retrograph_graph::visibility::Visibility;
 
 use crate::call::Call;
@@ -49,6 +52,10 @@ impl Owner {
 struct Entry {
     projection: Arc<Projection>,
     bytes: usize,
+    /// Whether it was made from a past state.
+    is_dated: bool,
+    /// The version up to which no commit has hidden anything from the owner.
+    checked: Version,
     /// Holds the bytes against the memory limits of the user, the tenant and the server.
     reservation: Reservation,
 }
@@ -64,8 +71,56 @@ pub(crate) struct Catalog(Mutex<Vec<Shelf>>);
 
 fn missing(name: &str) -> QueryError {
     refused(format!(
-        "Graph with name `{name}` does not exist. A projection belongs to one user on one member, and ends with a restart or a change of that user's policy"
+        "Graph with name `{name}` does not exist. A projection belongs to one user on one member, and ends with a restart or when that user may see less of the graph. In a cluster, use it outside of read transactions, which stay on the member that they begin at"
     ))
+}
+
+/// Whether a commit after one version and up to another has hidden an element or a property that was visible. A policy tests
+/// the data, so it can hide more without being changed.
+fn has_hidden(
+    call: &Call<'_, '_>,
+    visibility: &Visibility,
+    [before, now]: [Version; 2],
+) -> Result<bool, QueryError> {
+    let graph = call
+        .database
+        .graph_behind(call.context.read)
+        .ok_or_else(|| refused("the graph is not on this member any more"))?;
+    if before < graph.horizon() {
+        return Ok(true);
+    }
+    let whole = graph.read_at(now)?;
+    let (saw, sees) = (
+        graph.read_at(before)?.restricted(visibility, before)?,
+        whole.clone().restricted(visibility, now)?,
+    );
+    let keys = |read: &GraphRead, element| {
+        let properties = match element {
+            ElementId::Node(id) => read.node(id)?.map(|node| node.properties()).transpose()?,
+            ElementId::Relationship(id) => read
+                .relationship(id)?
+                .map(|it| it.properties())
+                .transpose()?,
+        };
+        Ok::<_, QueryError>(
+            properties.map(|all| BTreeSet::from_iter(all.into_iter().map(|(key, _)| key))),
+        )
+    };
+    for commit in graph
+        .commits(before.next())
+        .take((now.0 - before.0) as usize)
+    {
+        for element in commit?.touched {
+            (call.context.check)(0)?;
+            if let (Some(saw), Some(all)) = (keys(&saw, element)?, keys(&whole, element)?)
+                && keys(&sees, element)?
+                    .is_none_or(|sees| saw.intersection(&all).any(|key| !sees.contains(key)))
+            {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 impl Catalog {
@@ -90,11 +145,33 @@ impl Catalog {
         work(&mut shelves[at].entries)
     }
 
-    pub fn get(&self, owner: &Owner, name: &str) -> Result<Arc<Projection>, QueryError> {
-        self.with(owner, |entries| {
-            entries.get(name).map(|entry| Arc::clone(&entry.projection))
-        })
-        .ok_or_else(|| missing(name))
+    /// A projection, unless it may hold what the caller may not read any more.
+    pub fn get(&self, call: &Call<'_, '_>, name: &str) -> Result<Arc<Projection>, QueryError> {
+        let (owner, latest) = (call.owner()?, call.context.read.latest());
+        let found = self.with(&owner, |entries| {
+            entries
+                .get(name)
+                .map(|entry| (Arc::clone(&entry.projection), entry.is_dated, entry.checked))
+        });
+        let (projection, is_dated, checked) = found.ok_or_else(|| missing(name))?;
+        if let Some(authorizer) = call.context.caller.authorizer.as_ref().filter(|_| is_dated) {
+            authorizer.authorize(&RequiredPrivileges {
+                reads_past: true,
+                ..RequiredPrivileges::only(Access::Read)
+            })?;
+        }
+        if let Some(visibility) = owner.visibility.as_ref().filter(|_| checked < latest) {
+            if has_hidden(call, visibility, [checked, latest])? {
+                self.with(&owner, |entries| entries.remove(name));
+                return Err(missing(name));
+            }
+            self.with(&owner, |entries| {
+                entries
+                    .get_mut(name)
+                    .map(|entry| entry.checked = entry.checked.max(latest))
+            });
+        }
+        Ok(projection)
     }
 
     /// The names, the projections and their bytes.
@@ -193,6 +270,8 @@ impl Catalog {
                         Entry {
                             projection: Arc::new(projection),
                             bytes,
+                            is_dated: call.context.read.is_dated(),
+                            checked: call.context.read.latest(),
                             reservation,
                         },
                     );

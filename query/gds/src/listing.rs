@@ -89,7 +89,7 @@ pub(crate) fn register(registry: &Registry<'_>) {
             |call| {
                 let exists = call
                     .catalog
-                    .get(&call.owner()?, &call.text(0, "the name of a projection")?)
+                    .get(call, &call.text(0, "the name of a projection")?)
                     .is_ok();
                 Ok(Answer::Rows(vec![vec![
                     ("graphName", call.argument(0).clone()),
