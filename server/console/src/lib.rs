@@ -2,12 +2,16 @@
 //!
 //! The sources are in `web/`. The built files in `dist/` are committed, so that compiling the program needs no Node.js.
 
+mod probes;
+
 use std::io::Write as _;
 use std::sync::OnceLock;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
+
+pub use self::probes::is_probe;
 
 /// The policy under which the console runs: it loads its own files, and sends requests to its own server only.
 pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \

@@ -138,6 +138,19 @@ impl Tickets for Client {
     }
 }
 
+/// How many rows a statement of the console may read and return without counting as use.
+const FREE_ROWS_MAX: u64 = 50_000;
+
+/// Whether a statement is left out of the usage record: it was only planned, or it is a cheap one with which the console fills
+/// its pages. The text decides, never a claim of the client.
+fn is_free(report: &Report<'_>) -> bool {
+    let is_cheap = report.usage.scanned.saturating_add(report.usage.returned) <= FREE_ROWS_MAX;
+    report.is_explained()
+        || report.code().is_none()
+            && is_cheap
+            && report.text().is_some_and(retrograph_console::is_probe)
+}
+
 impl Listener for Client {
     fn ended(&self, report: &Report<'_>) {
         if report.subject == Subject::Transaction {
@@ -171,7 +184,7 @@ impl Client {
             Some(_) => &counts.failed,
         };
         count.fetch_add(1, Ordering::Relaxed);
-        if let Some(meter) = &self.controller.meter {
+        if let Some(meter) = self.controller.meter.as_ref().filter(|_| !is_free(report)) {
             let statement = Statement {
                 user: &requester.user,
                 graph: &self.database,
