@@ -43,7 +43,19 @@ impl UsageTasks {
         options: UsageOptions,
         certificate: Option<Arc<Certificate>>,
     ) -> io::Result<Self> {
-        let mut tasks = Vec::new();
+        let database = Arc::clone(&shared.database);
+        let thaw = move |is_last: bool| {
+            Ok(if is_last {
+                ()
+            } else {
+                retrograph_release::thaw_abandoned(&database)?
+            })
+        };
+        let mut tasks = vec![Periodic::start(
+            "retrograph-thaw",
+            [Duration::from_secs(2); 2],
+            thaw,
+        )?];
         if options.sample_ratio > 0.0 {
             let shared = Arc::clone(shared);
             let round = move |is_last: bool| match is_last {
@@ -55,7 +67,7 @@ impl UsageTasks {
             };
             tasks.push(Periodic::start(
                 "retrograph-sampler",
-                options.interval,
+                [options.interval; 2],
                 round,
             )?);
         }
@@ -78,6 +90,11 @@ impl UsageTasks {
                 member,
                 MachineClock.now(),
             );
+            let first = if recorder.has_lost_runs() {
+                Duration::ZERO
+            } else {
+                options.interval
+            };
             let write = move |is_last| {
                 let ends = certificate
                     .as_ref()
@@ -88,7 +105,7 @@ impl UsageTasks {
             };
             tasks.push(Periodic::start(
                 "retrograph-usage",
-                options.interval,
+                [first, options.interval],
                 write,
             )?);
         }

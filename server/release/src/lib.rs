@@ -24,11 +24,13 @@ mod shadow;
 mod statistics;
 mod steps;
 mod switch;
+mod turns;
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_graph::value::Value;
 
 pub use procedures::attach;
+pub use turns::thaw_abandoned;
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()

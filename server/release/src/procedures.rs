@@ -1,10 +1,8 @@
 //! The procedures `release.*`.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use retrograph_approvals::check_flag_name;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
@@ -77,14 +75,12 @@ pub fn attach(database: &Arc<Database>, directory: Option<&Arc<Directory>>) {
             }),
         });
     };
-    let busy = Arc::new(Busy::default());
+    // If this fails, a server tries again, and so does the next step of the release.
+    let _ = crate::thaw_abandoned(database);
     let step = |name, description, more: (Columns<'_>, usize), results: Columns<'_>, step: Step| {
-        let (parameters, busy) = (
-            [&[("graph", Type::String)], more.0].concat(),
-            Arc::clone(&busy),
-        );
+        let parameters = [&[("graph", Type::String)], more.0].concat();
         let body = move |operator: &Operator<'_, '_>, arguments: &Arguments<'_>| {
-            busy.take_step(operator, arguments, step)
+            take_step(operator, arguments, step)
         };
         register(
             name,
@@ -194,43 +190,21 @@ fn listed(release: &Release) -> Vec<Value> {
     .concat()
 }
 
-/// The groups of the graphs on which this member is taking a step.
-#[derive(Default)]
-struct Busy(Mutex<HashSet<u64>>);
-
-/// Ends a step's turn, however the step ends.
-struct Turn<'b>(&'b Busy, u64);
-
-impl Drop for Turn<'_> {
-    fn drop(&mut self) {
-        self.0.0.lock().remove(&self.1);
-    }
-}
-
-impl Busy {
-    fn take_step(
-        &self,
-        operator: &Operator<'_, '_>,
-        arguments: &Arguments<'_>,
-        step: Step,
-    ) -> Result<Rows, QueryError> {
-        let name = arguments.text(0)?;
-        let group = operator.database.group_named(&name).map_err(failed)?.0;
-        // A release has two graphs, and the name may stand for either.
-        let key = Release::latest(&operator.database.records()?, group)?
-            .filter(|it| it.state.is_open())
-            .map_or(group, |it| it.group);
-        let turns = Vec::from_iter(HashSet::from([group, key]).into_iter().map(|group| {
-            let is_free = self.0.lock().insert(group);
-            is_free.then(|| Turn(self, group))
-        }));
-        if turns.iter().any(Option::is_none) {
-            return Err(refused(format!(
-                "another step of a release of `{name}` is running"
-            )));
-        }
-        Ok(vec![step(operator, &name, group, arguments)?])
-    }
+fn take_step(
+    operator: &Operator<'_, '_>,
+    arguments: &Arguments<'_>,
+    step: Step,
+) -> Result<Rows, QueryError> {
+    let name = arguments.text(0)?;
+    let group = operator.database.group_named(&name).map_err(failed)?.0;
+    // A release has two graphs, and the name may stand for either.
+    let key = Release::latest(&operator.database.records()?, group)?
+        .filter(|it| it.state.is_open())
+        .map_or(group, |it| it.group);
+    let turn = crate::turns::Turn::take(operator.database, [group, key]);
+    let _turn =
+        turn.ok_or_else(|| refused(format!("another step of a release of `{name}` is running")))?;
+    Ok(vec![step(operator, &name, group, arguments)?])
 }
 
 /// The options of a step.

@@ -179,12 +179,16 @@ fn requests(tally: &Tally, limits: &Limits) -> Measure {
             tally.without_user
         );
     }
+    let is_unchecked = tally.has_policies && tally.without_user > 0;
+    if is_unchecked {
+        details += "; the graph has policies, so run the check at a server with logins";
+    }
     if tally.receipts == 0 {
         details += "; `retrograph receipts keep` makes a graph keep them";
     }
     Measure {
         name: "requests",
-        verdict: if tally.compared < limits.minimum.max(1) {
+        verdict: if is_unchecked || tally.compared < limits.minimum.max(1) {
             Verdict::Inconclusive
         } else {
             Verdict::Pass

@@ -50,6 +50,8 @@ pub(crate) struct Tally {
     pub compared: u64,
     /// Those of them whose user is not known, so that no policy applied.
     pub without_user: u64,
+    /// Whether the graph has policies that could not be applied, because nobody logs in here.
+    pub has_policies: bool,
     /// The requests of users who named the graph and not an alias.
     pub named_directly: u64,
     pub findings: Vec<(ReceiptId, Finding)>,
@@ -132,10 +134,20 @@ impl Operator<'_, '_> {
             release.changed_at,
         )?;
         let has_other_plans = !(footprint.added.is_empty() && footprint.removed.is_empty());
+        let (system, groups) = (
+            self.database.system_graph(),
+            [release.group, release.baseline, release.candidate],
+        );
+        let policies =
+            retrograph_server::StoredPolicy::all_at(system, system.latest()).map_err(failed)?;
         let (users, mut tally) = (
             self.users()?,
             Tally {
                 receipts: traffic.receipts,
+                has_policies: self.directory.is_none()
+                    && policies
+                        .iter()
+                        .any(|policy| groups.iter().any(|group| policy.is_of(*group))),
                 ..Tally::default()
             },
         );
@@ -222,6 +234,7 @@ impl Operator<'_, '_> {
             valid_at: request.valid_at,
             now: Some(request.now),
             is_anew: true,
+            is_stated: true,
             is_read_only: request.is_repeatable(),
             timeout: Some(limits.timeout),
             authorizer: Some(Arc::new(Confined(self.authorizer(

@@ -26,6 +26,12 @@ pub(crate) struct Switch {
     is_forward: bool,
 }
 
+/// Whether the graph of a group takes no commits.
+pub(crate) fn is_frozen(records: &Records<'_>, group: u64) -> Result<bool, QueryError> {
+    let text = "MATCH (g:Graph {group: $group}) WHERE g.frozen IS NOT NULL RETURN {found: true}";
+    Ok(!records.run(text, [("group", int(group))])?.is_empty())
+}
+
 /// Says why a graph takes no commits, or lets it take them again.
 pub(crate) fn freeze(
     records: &Records<'_>,
@@ -131,7 +137,7 @@ impl Operator<'_, '_> {
         };
         let (from, to) = (&switch.from, &switch.to);
         let waiting = format!(
-            "{} is switching the aliases of this graph; if that was interrupted, an administrator must run the step again",
+            "{} is switching the aliases of this graph; try again",
             release.title()
         );
         let (release, _) = self.record(
@@ -146,6 +152,9 @@ impl Operator<'_, '_> {
             ("hasSettings", Value::Bool(switch.is_forward)),
         ];
         let switched = self.record(&release, step, &fields, |records| {
+            if !is_frozen(records, from.group)? {
+                return Err(refused("the switch was given up by another leader of the cluster; run the step again"));
+            }
             if let Some(obstacle) = self.obstacle(records, &release, switch)? {
                 met.replace(Some(obstacle.clone()));
                 return Err(refused(obstacle));

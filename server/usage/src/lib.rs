@@ -17,6 +17,7 @@ mod record;
 mod recorder;
 mod sampler;
 mod system_counts;
+mod unrecorded;
 
 use std::collections::HashMap;
 use std::sync::Arc;

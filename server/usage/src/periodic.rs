@@ -18,20 +18,21 @@ pub struct Periodic {
 }
 
 impl Periodic {
-    /// Calls `work` after each interval, and with `true` once more when it is stopped. The first of a series of failures is logged.
+    /// Calls `work` after the time `first` and then after each interval, and with `true` once more when it is stopped. The first of a series of failures is logged.
     ///
     /// # Errors
     /// There is no thread for it.
     pub fn start(
         name: &'static str,
-        interval: Duration,
+        [first, interval]: [Duration; 2],
         mut work: impl FnMut(bool) -> Result<(), UsageError> + Send + 'static,
     ) -> io::Result<Self> {
         let ((stop, stopped), (running, ended)) = (channel(), channel());
         background::start(name, move || {
-            let (mut is_last, mut has_failed) = (false, false);
+            let (mut is_last, mut has_failed, mut pause) = (false, false, first);
             while !is_last {
-                is_last = stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout);
+                is_last = stopped.recv_timeout(std::mem::replace(&mut pause, interval))
+                    != Err(RecvTimeoutError::Timeout);
                 let failure = work(is_last).err();
                 if let Some(error) = failure.as_ref().filter(|_| !has_failed) {
                     warn!(

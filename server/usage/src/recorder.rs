@@ -7,6 +7,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_server::Database;
 
 use crate::meter::Hours;
+use crate::unrecorded::Unrecorded;
 use crate::{
     Batch, CLUSTER, HOUR, Host, Meter, QUIET_MAX, RunHour, TenantHour, UsageError, UsageRecord,
     hour_of, owners, system_counts,
@@ -29,6 +30,7 @@ pub struct Recorder {
     of_system: Hours,
     written: Option<i64>,
     measured: Option<i64>,
+    unrecorded: Unrecorded,
 }
 
 impl Recorder {
@@ -41,6 +43,7 @@ impl Recorder {
         started: SystemTime,
     ) -> Self {
         Self {
+            unrecorded: Unrecorded::begin(&database, started.0),
             database,
             meter,
             member,
@@ -51,6 +54,12 @@ impl Recorder {
             written: None,
             measured: None,
         }
+    }
+
+    /// Whether an earlier run has ended before its first write. The record misreports that time until the next write.
+    #[must_use]
+    pub const fn has_lost_runs(&self) -> bool {
+        !self.unrecorded.earlier.is_empty()
     }
 
     /// Hands what is new to `submit`. If that fails, the next call hands it over again.
@@ -72,6 +81,7 @@ impl Recorder {
         );
         self.collect(now, first);
         if is_last && self.changed.is_empty() && !UsageRecord(&self.database).exists() {
+            self.unrecorded.end_idle();
             return Ok(());
         }
         let is_due = |last: Option<i64>| {
@@ -128,10 +138,19 @@ impl Recorder {
             has_ended: is_last && number * HOUR == present,
             host: host.clone(),
         });
+        let lost = self.unrecorded.earlier.iter().map(|&run| RunHour {
+            hour: hour_of(SystemTime(run)),
+            member: self.member,
+            run,
+            until: run,
+            has_ended: false,
+            host: host.clone(),
+        });
         submit(&Batch {
-            runs: runs.collect(),
+            runs: lost.chain(runs).collect(),
             tenants,
         })?;
+        self.unrecorded.clear();
         (self.written, self.of_system) = (Some(now.0), of_system);
         self.changed.clear();
         self.open.retain(|hour, _| *hour >= present);
