@@ -114,6 +114,7 @@ pub struct Database {
     clock: Arc<MemberClock>,
     pub(crate) closer: SharedCloser,
     pub(crate) levels: Levels,
+    pub(crate) count_elsewhere: OnceLock<crate::retention::CountElsewhere>,
     pub(crate) clearance: Clearance,
     /// The turns with which groups begin when they are opened.
     pub(crate) due: Mutex<HashMap<GroupId, Wanted>>,
@@ -145,6 +146,26 @@ struct Host {
 }
 
 impl HostInfo for Host {
+    fn policy_testing(
+        &self,
+        graph: &str,
+        names: &[Arc<str>],
+        key: &str,
+    ) -> Result<Option<Arc<str>>, Unreadable> {
+        let Some(group) = self
+            .list
+            .get(&self.system)?
+            .find(graph)
+            .map(|info| info.group)
+        else {
+            return Ok(None);
+        };
+        let mut all = crate::StoredPolicy::all_at(&self.system, self.system.latest())?.into_iter();
+        Ok(all
+            .find(|policy| policy.is_of(group) && policy.tests(names, key))
+            .map(|policy| policy.name))
+    }
+
     fn databases(&self) -> Result<Vec<DatabaseDescription>, Unreadable> {
         let list = self.list.get(&self.system)?;
         // Where none is chosen, the only one there is serves clients that name none, or the one with the name that
@@ -305,6 +326,7 @@ impl Database {
         }));
         let database = Arc::new(Self {
             placement: OnceLock::new(),
+            count_elsewhere: OnceLock::new(),
             clearance: Clearance::default(),
             due: Mutex::new(due),
             own_since: Latest::new(registry::own_since),
@@ -426,7 +448,7 @@ impl Database {
     /// As [`Self::graph`].
     pub fn graph_to_load(&self, name: &str) -> Result<Arc<Graph>, DatabaseError> {
         if name == SYSTEM {
-            return self.graph(name);
+            return Err(DatabaseError::SystemGraph);
         }
         let _opening = self.opening.lock();
         let graph = self.open_graph_for(self.list()?.named(name)?, true)?;

@@ -125,7 +125,8 @@ impl Database {
             ),
         };
         let residency = ruling.residency_of(GroupId(parent.group))?;
-        self.check_region(name, &residency)?;
+        self.check_region_of_copy(name, &residency)?;
+        let tenant = registry::tenant_of(&ruling.system.graph().read_latest(), parent.group)?;
         if inheritance.brings_policies() || !residency.is_empty() {
             self.require_policy_format()?;
         }
@@ -167,7 +168,7 @@ impl Database {
                 &info,
                 origin,
                 (own_since, is_standby),
-                (&inheritance, &residency),
+                (&inheritance, &residency, tenant),
                 by,
             )?;
             Ok(fork)

@@ -8,12 +8,16 @@ use std::sync::atomic::Ordering;
 
 use retrograph_errors::chain;
 use retrograph_graph::{CommitInfo, Graph};
+use retrograph_raft::Pause;
 use retrograph_raft::{GroupId, LogError};
 
 use crate::data_dir::DataDirError;
 use crate::database::{Database, DatabaseError, NAME_BYTES_MAX, SYSTEM};
 use crate::health::report;
 use crate::registry::{self, GraphInfo, doing};
+
+/// How often a drop waits for the archive again because another commit has come.
+const ARCHIVE_ROUNDS_MAX: usize = 20;
 
 impl Database {
     /// Makes an empty graph.
@@ -42,8 +46,26 @@ impl Database {
         by: CommitInfo,
     ) -> Result<Arc<Graph>, DatabaseError> {
         let founders = self.voters();
-        let info = registry::add(&self.engine, self.system.graph(), name, &founders, by)?;
-        let graph = self.open_graph(&info)?;
+        let info = registry::add(
+            &self.engine,
+            self.system.graph(),
+            name,
+            &founders,
+            by.clone(),
+        )?;
+        let graph = self.open_graph(&info).or_else(|error| {
+            // A graph that stayed on the list would make the next attempt fail with "exists already".
+            let by = doing(
+                by,
+                format!("withdraw graph `{name}`, which could not be made"),
+            );
+            match info.is_internal() {
+                true => registry::remove_internal(&self.engine, self.system.graph(), &info)?,
+                false => registry::remove(&self.engine, self.system.graph(), &info, by)?,
+            }
+            self.discard(GroupId(info.group), name);
+            Err(error)
+        })?;
         if self.member.is_some() {
             self.found(GroupId(info.group), founders);
         }
@@ -74,11 +96,11 @@ impl Database {
         drops_aliases: bool,
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
-        // Its log goes with it, and whoever drops a graph by mistake wants the last commits back, too.
-        if let Some(repositories) = self.repositories() {
-            repositories.await_archive();
-        }
-        self.check_not_held(&self.known(name)?)?;
+        let listed = self.known(name)?;
+        // A restored graph has its holds in its own log.
+        let graph = self.graph(name).ok().filter(|graph| self.is_current(graph));
+        self.check_not_held(&listed)?;
+        let pause = self.archive_to_end(&listed, graph.as_ref())?;
         let opening = self.opening.lock();
         let info = self.known(name)?;
         let aliases = self.list()?.aliases_of(&info);
@@ -92,12 +114,68 @@ impl Database {
         registry::remove(&self.engine, self.system.graph(), &info, by.clone())?;
         if self.known(name).is_ok_and(|left| left.group == info.group) {
             // A hold has come in between, and the statement has changed nothing.
-            drop(opening);
+            drop((opening, pause));
             return self.remove_graph(name, drops_aliases, by);
         }
-        let id = GroupId(info.group);
-        self.discard(id, name);
+        drop(pause);
+        self.discard(GroupId(info.group), name);
+        drop(opening);
+        self.spread_rules();
         Ok(())
+    }
+
+    /// Waits until the archive has the last commit of a graph that is to be dropped. The log goes with the graph, and whoever
+    /// drops one by mistake wants the last commits back, too. In a cluster, writers wait for as long as the answer is held.
+    ///
+    /// `current` is this member's copy if that is usable and has a majority. A broken graph is dropped without waiting, because
+    /// dropping and restoring it is its repair.
+    fn archive_to_end(
+        &self,
+        info: &GraphInfo,
+        current: Option<&Arc<Graph>>,
+    ) -> Result<Option<Pause>, DatabaseError> {
+        let Some(repositories) = self.repositories().filter(|it| it.has_archive()) else {
+            return Ok(None);
+        };
+        let wait = || {
+            repositories
+                .await_archive(info)
+                .map_err(|cause| DatabaseError::NotArchived {
+                    graph: Arc::clone(&info.name),
+                    cause: chain(&*cause),
+                })
+        };
+        let Some(graph) = current else {
+            let is_elsewhere =
+                matches!(self.graph(&info.name), Err(DatabaseError::Elsewhere { .. }));
+            return if is_elsewhere {
+                wait().map(|()| None)
+            } else {
+                Ok(None)
+            };
+        };
+        let Some(group) = self
+            .group_of(graph)
+            .filter(|group| group.write_failure().is_none())
+        else {
+            return Ok(None);
+        };
+        self.recall(graph)?;
+        // Most of the log is uploaded while writers go on.
+        wait()?;
+        let pause = self.pause(&group);
+        for _ in 0..ARCHIVE_ROUNDS_MAX {
+            let latest = graph.latest();
+            wait()?;
+            if graph.latest() == latest {
+                return Ok(pause);
+            }
+        }
+        let cause = "commits keep arriving; stop its writers first".to_owned();
+        Err(DatabaseError::NotArchived {
+            graph: Arc::clone(&info.name),
+            cause,
+        })
     }
 
     /// Ends a group whose graph was dropped, and removes what is left of it.
@@ -132,7 +210,7 @@ impl Database {
         to: &str,
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
-        let _opening = self.opening.lock();
+        let opening = self.opening.lock();
         let info = self.known_by_own_name(name)?;
         check_name(to)?;
         self.check_free(to)?;
@@ -145,6 +223,8 @@ impl Database {
         if default.as_deref() == Some(name) {
             *default = Some(to.into());
         }
+        drop((default, opening));
+        self.spread_rules();
         Ok(())
     }
 

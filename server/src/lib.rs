@@ -53,6 +53,7 @@ pub use backup::repositories::{
 };
 pub use backup::source::{Checkpoint, LogStretch};
 pub use caches::Caches;
+pub use cluster::auth_freshness::Use;
 pub use cluster::clock::MemberClock;
 pub use cluster::fork_copies::CopyOrder;
 pub use cluster::format_levels::FormatChange;
@@ -76,6 +77,7 @@ pub use receipts::{
     Withheld, check_openings, is_time_observed, is_uncommitted, ledger_name, policies_in_force,
     read_parameters, recorded_signing_keys, spend_of, write_output, write_parameters,
 };
+pub use registry::Relative;
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
 pub use registry::{GraphInfo, RegistryError};
 pub use residency::ResidencyError;

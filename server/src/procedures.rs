@@ -138,7 +138,7 @@ fn retain(database: &Arc<Database>) -> Procedure {
         database,
         "graph.retain",
         "Says how long a graph keeps its history, such as duration('P90D'); null is for ever. What is older can no \
-         longer be read from then on, and its files shrink. That includes periods of valid time: see `graph.retentionCuts`. \
+         longer be read from then on, and its files shrink. If that would cut off stated periods of valid time, it needs the option `acceptLoss`. \
          With the URL of a `store`, older history moves there instead, and is kept until it has the age `cold`, or for ever.",
         &retention_parameters(),
         2,
@@ -146,12 +146,13 @@ fn retain(database: &Arc<Database>) -> Procedure {
     )
 }
 
-fn retention_parameters() -> [(&'static str, Type); 4] {
+fn retention_parameters() -> [(&'static str, Type); 5] {
     [
         ("name", Type::String),
         ("hot", Type::Duration),
         ("cold", Type::Duration),
         ("store", Type::String),
+        ("options", Type::Map),
     ]
 }
 
@@ -162,7 +163,19 @@ fn request_of(arguments: &[Value]) -> Result<Request, DatabaseError> {
         _ => Ok(None),
     };
     let has_store = matches!(arguments.get(3), Some(Value::String(_)));
+    let (mut deletes, mut accepts_loss) = (None, false);
+    if let Some(Value::Map(options)) = arguments.get(4) {
+        for (name, value) in options.iter() {
+            match (&**name, value) {
+                ("deletes", Value::Bool(is_set)) => deletes = Some(*is_set),
+                ("acceptLoss", Value::Bool(is_set)) => accepts_loss = *is_set,
+                _ => return Err(DatabaseError::RetentionOption),
+            }
+        }
+    }
     Ok(Request {
+        deletes,
+        accepts_loss,
         hot: period(1)?,
         cold: period(2)?,
         store: has_store.then(|| text(arguments, 3)),
@@ -188,15 +201,20 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
             }
             let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
             let (database, name) = (open(&database)?, text(arguments, 0));
-            let periods = request_of(arguments).and_then(|request| database.periods_after(&name, &request));
-            let Some(total) = periods.map_err(failed)?.total else {
+            let request = request_of(arguments).map_err(failed)?;
+            let periods = database.periods_after(&name, &request).map_err(failed)?;
+            if request.deletes == Some(false) && request.hot.is_some() && periods.store.is_none() {
+                let warning = "the graph has no store, so a hot period moves nothing and deletes nothing; name a store with --store, \
+                               or delete older history with --keep";
+                return sink(vec![Value::Int(0), warning.into()]);
+            }
+            let Some(total) = periods.total else {
                 return sink(vec![Value::Int(0), Value::Null]);
             };
             let total = Duration::from_micros(total.unsigned_abs());
             let (count, cut) = match database.cut_off_by(&name, total).map_err(failed)? {
-                None => (Value::Null, Some("the graph is on other members; ask one of them which periods are cut off".to_owned())),
-                Some((0, _)) => (Value::Int(0), None),
-                Some((count, instant)) => {
+                (0, _) => (Value::Int(0), None),
+                (count, instant) => {
                     let warning = format!(
                         "nodes and relationships with periods, stated with VALID FROM, that begin before {}: {count}. With this \
                          retention, valid time before the horizon cannot be read either; `retrograph export --times` saves it",
@@ -296,7 +314,11 @@ pub(crate) fn procedure(
         body: Arc::new(move |context, arguments, _| {
             let by = author(context);
             let done = body(&*open(&database)?, by, arguments);
-            done.map_err(|error| RuntimeError::argument(chain(&error)).into())
+            done.map_err(|error| {
+                RuntimeError::argument(chain(&error))
+                    .with_code(error.code())
+                    .into()
+            })
         }),
     }
 }

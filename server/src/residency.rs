@@ -47,6 +47,20 @@ pub enum ResidencyError {
         /// The region of this member.
         own: Option<Arc<str>>,
     },
+    /// A graph is to be forked or restored, which the leader of the cluster does, and that member is outside of its regions.
+    #[error(
+        "graph `{graph}` may be stored only in {}, and its copy is made by the leader of the cluster, which is {}; hand the lead \
+         to a member there first, with `retrograph cluster transfer-leader`",
+        regions.join(", "), own.as_ref().map_or("in no region".to_owned(), |own| format!("in {own}"))
+    )]
+    LeaderOutside {
+        /// The graph.
+        graph: String,
+        /// Its regions.
+        regions: Vec<Arc<str>>,
+        /// The region of the leader.
+        own: Option<Arc<str>>,
+    },
     /// A member that is to hold the graph is outside of its regions.
     #[error(
         "graph `{graph}` may be stored only in {}, where member {member} is not; choose members there, or change the rule with \
@@ -210,6 +224,33 @@ impl Database {
                 regions: regions.to_vec(),
                 own: self.region(),
             })),
+        }
+    }
+
+    /// Refuses to make a copy of a graph outside of its regions.
+    pub(crate) fn check_region_of_copy(
+        &self,
+        graph: &str,
+        regions: &[Arc<str>],
+    ) -> Result<(), DatabaseError> {
+        if self.is_member() && !self.is_within(regions) {
+            return Err(self.refused(ResidencyError::LeaderOutside {
+                graph: graph.to_owned(),
+                regions: regions.to_vec(),
+                own: self.region(),
+            }));
+        }
+        self.check_region(graph, regions)
+    }
+
+    /// Refuses to download a listed graph outside of its regions.
+    ///
+    /// # Errors
+    /// This member is outside of them.
+    pub fn check_restorable_here(&self, name: &str) -> Result<(), DatabaseError> {
+        match self.known(name) {
+            Ok(info) => self.check_region_of_copy(name, &self.residency_of(GroupId(info.group))?),
+            Err(_) => Ok(()),
         }
     }
 

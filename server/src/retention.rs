@@ -13,7 +13,7 @@ use retrograph_errors::chain;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::rows::meta::TIER_FORMAT;
 use retrograph_graph::{CommitInfo, Graph, GraphError, background};
-use retrograph_raft::GroupId;
+use retrograph_raft::{GroupId, MemberId};
 
 use crate::cold::ColdTierError;
 use crate::database::{Database, DatabaseError};
@@ -71,12 +71,20 @@ fn period_of(micros: i64) -> Duration {
     Duration::from_micros(micros.unsigned_abs())
 }
 
+/// Asks a member how many elements of a graph have stated periods that begin before an instant.
+pub(crate) type CountElsewhere =
+    Box<dyn Fn(MemberId, &str, SystemTime) -> Result<u64, String> + Send + Sync>;
+
 /// What a caller says about the history of a graph.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Request {
     pub hot: Option<Duration>,
     pub cold: Option<Duration>,
     pub store: Option<Arc<str>>,
+    /// Whether history is to be deleted after the hot period, or only to move. Unless that is said, it depends on the store.
+    pub deletes: Option<bool>,
+    /// Whether stated periods of valid time may be cut off.
+    pub accepts_loss: bool,
 }
 
 impl Request {
@@ -89,6 +97,18 @@ impl Request {
         let (hot, cold) = (self.hot.map(micros_of), self.cold.map(micros_of));
         let refused = |reason| Err(ColdTierError::Periods(reason).into());
         let total = match (cold, &self.store, &before.store) {
+            (_, Some(_), _) | (_, _, Some(_)) if self.deletes == Some(true) => {
+                return refused(
+                    "the history of this graph moves to a store; say with the cold period (--cold) when it is deleted there",
+                );
+            }
+            (None, None, None) if self.deletes == Some(false) => {
+                let total = before.total.zip(hot).map(|(total, hot)| total.max(hot));
+                return Ok(Periods {
+                    total,
+                    ..Periods::default()
+                });
+            }
             (None, None, None) => {
                 return Ok(Periods {
                     total: hot,
@@ -140,18 +160,27 @@ impl Database {
         name: &str,
         request: &Request,
     ) -> Result<Periods, DatabaseError> {
-        let group = GroupId(self.known(name)?.group);
+        let info = self.known(name)?;
+        let group = GroupId(info.group);
         let mut before = retention::all(self.system.graph())?
             .remove(&group)
             .unwrap_or_default();
         // A restored graph has cold files but no settings. A hot period alone must not delete its history either.
-        if let (None, Ok(graph)) = (&before.store, self.graph(name)) {
-            let tiers = graph.tiers();
-            before.store = tiers
-                .files
-                .iter()
-                .max_by_key(|file| file.until)
-                .map(|file| Arc::clone(&file.store));
+        if before.store.is_none() {
+            match self.current_graph(name) {
+                Ok(graph) => {
+                    let tiers = graph.tiers();
+                    before.store = tiers
+                        .files
+                        .iter()
+                        .max_by_key(|file| file.until)
+                        .map(|file| Arc::clone(&file.store));
+                }
+                // Only a copy can have cold files that `system` does not know of.
+                Err(DatabaseError::Elsewhere { .. })
+                    if info.incarnation == 1 || request.hot.is_none() => {}
+                Err(error) => return Err(error),
+            }
         }
         request.applied_to(before)
     }
@@ -166,6 +195,16 @@ impl Database {
         match self.recalled_graph(name) {
             Err(DatabaseError::Elsewhere { .. }) => {}
             opened => drop(opened?),
+        }
+        let before = retention::all(self.system.graph())?
+            .remove(&GroupId(info.group))
+            .and_then(|it| it.total);
+        if let Some(total) = periods
+            .total
+            .filter(|total| !request.accepts_loss && before.is_none_or(|before| *total < before))
+            && let (elements @ 1.., instant) = self.cut_off_by(name, period_of(total))?
+        {
+            return Err(DatabaseError::CutsValidTime { elements, instant });
         }
         if let Some(url) = &request.store {
             self.cold_tier()?.check(url)?;
@@ -206,7 +245,7 @@ impl Database {
     }
 
     /// How many elements of a graph have periods, stated with `VALID FROM`, of which a retention would cut off a part, with the
-    /// instant before which nothing could be read. None if the graph is on other members.
+    /// instant before which nothing could be read. For a graph on other members, one of those is asked.
     ///
     /// # Errors
     /// If there is no such graph, or it cannot be read.
@@ -214,18 +253,47 @@ impl Database {
         &self,
         name: &str,
         hot: Duration,
-    ) -> Result<Option<(u64, SystemTime)>, DatabaseError> {
-        let graph = match self.graph(name) {
-            Err(DatabaseError::Elsewhere { .. }) => return Ok(None),
-            graph => graph?,
+    ) -> Result<(u64, SystemTime), DatabaseError> {
+        let instant = SystemTime(self.system.graph().now().0.saturating_sub(micros_of(hot)));
+        let count = match self.count_stated_before(name, instant) {
+            Err(DatabaseError::Elsewhere { graph, members }) => {
+                let ask = self.count_elsewhere.get();
+                let counted = members
+                    .iter()
+                    .find_map(|member| ask?(*member, &graph, instant).ok());
+                counted.ok_or(DatabaseError::Elsewhere { graph, members })?
+            }
+            count => count?,
         };
-        let instant = SystemTime(graph.now().0.saturating_sub(micros_of(hot)));
-        let count = graph.read_latest().stated_before(instant);
-        let unusable = |source| DatabaseError::Graph {
+        Ok((count, instant))
+    }
+
+    /// How many elements of this member's copy of a graph have stated periods that begin before an instant.
+    ///
+    /// # Errors
+    /// There is no such copy, or it cannot be read.
+    pub fn count_stated_before(
+        &self,
+        name: &str,
+        instant: SystemTime,
+    ) -> Result<u64, DatabaseError> {
+        let count = self
+            .current_graph(name)?
+            .read_latest()
+            .stated_before(instant);
+        count.map_err(|source| DatabaseError::Graph {
             graph: name.into(),
             source,
-        };
-        Ok(Some((count.map_err(unusable)?, instant)))
+        })
+    }
+
+    /// Says how another member is asked for [that count](Self::count_stated_before).
+    pub fn count_elsewhere_by(
+        &self,
+        ask: impl Fn(MemberId, &str, SystemTime) -> Result<u64, String> + Send + Sync + 'static,
+    ) {
+        // It is said once, by who connects the members.
+        let _ = self.count_elsewhere.set(Box::new(ask));
     }
 
     /// What keeps a retention from giving up all of a graph's history that it would, as a sentence.

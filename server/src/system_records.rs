@@ -205,7 +205,9 @@ impl Database {
         if !self.leads() {
             let message = "this statement has to run on the member that leads the cluster: send it in write mode, \
                 on a graph that this leader holds";
-            return Err(RuntimeError::argument(message).into());
+            return Err(RuntimeError::argument(message)
+                .with_code(retrograph_errors::ErrorCode::Unavailable)
+                .into());
         }
         let mut attempts = 1;
         loop {

@@ -88,11 +88,23 @@ pub fn fork(graph: &str, to: &str, moment: Option<&Point>) -> String {
     )
 }
 
-/// The arguments of `graph.retain`. Older servers know only the first two.
-pub fn retention(graph: &str, hot: &Kept, cold: Option<&Kept>, store: Option<&str>) -> String {
-    let cold = cold.map_or("null", |cold| &cold.0);
-    let more = store.map_or_else(String::new, |store| format!(", {cold}, {}", literal(store)));
-    format!("{}, {}{more}", literal(graph), hot.0)
+/// The arguments of `graph.retain`. An older server refuses the options, and so deletes nothing by mistake.
+pub fn retention(
+    graph: &str,
+    period: &Kept,
+    (cold, store): (Option<&Kept>, Option<&str>),
+    deletes: bool,
+    accepts_loss: bool,
+) -> String {
+    let (cold, store) = (
+        cold.map_or("null", |cold| &cold.0),
+        store.map_or_else(|| "null".to_owned(), literal),
+    );
+    format!(
+        "{}, {}, {cold}, {store}, {{deletes: {deletes}, acceptLoss: {accepts_loss}}}",
+        literal(graph),
+        period.0
+    )
 }
 
 /// Says how long the receipts of a graph keep their query texts.

@@ -164,6 +164,11 @@ impl Policy {
         self.declarations.attributes.keys().map(String::as_str)
     }
 
+    /// The properties of elements that it declares, which are all that it can test.
+    pub fn properties(&self) -> impl Iterator<Item = &str> {
+        self.declarations.properties.keys().map(String::as_str)
+    }
+
     /// The roles that it names as `Role::"name"`.
     #[must_use]
     pub fn roles(&self) -> BTreeSet<String> {

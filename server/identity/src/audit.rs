@@ -1,5 +1,7 @@
 //! What auditors read: failed logins, and who changed users, roles and keys.
 
+mod concerned;
+
 use std::sync::Arc;
 
 use retrograph_engine::{Output, Parameters, QueryError, RunOptions};
@@ -80,14 +82,14 @@ impl Directory {
     }
 
     /// The latest changes, the last first, and whether there are older ones; not the records of failed logins.
-    /// `check` is asked now and then whether to go on.
+    /// With a `tenant`, only those that concern it or that its users made. `check` is asked now and then whether to go on.
     ///
     /// # Errors
     /// If the system graph cannot be read.
     pub fn changes(
         &self,
         limit: usize,
-        is_wanted: impl Fn(&AuditedChange) -> bool,
+        tenant: Option<&str>,
         check: impl Fn() -> Result<(), QueryError>,
     ) -> Result<(Vec<AuditedChange>, bool), DirectoryError> {
         let snapshot = self.snapshot()?;
@@ -110,7 +112,19 @@ impl Directory {
                     on_behalf_of: header.on_behalf_of,
                     activity: header.activity,
                 };
-                if is_wanted(&change) {
+                let is_wanted = match tenant {
+                    None => true,
+                    Some(tenant) => {
+                        snapshot
+                            .users
+                            .values()
+                            .any(|user| user.id == change.actor && *user.tenant == *tenant)
+                            || concerned::tenants(self.database().system_graph(), version)
+                                .map_err(QueryError::from)?
+                                .contains(tenant)
+                    }
+                };
+                if is_wanted {
                     if found.len() == limit {
                         return Ok((found, true));
                     }

@@ -9,8 +9,9 @@ use retrograph_engine::{
     Authorizer, PRIVATE_QUERY, Refusal, RequiredPrivileges, Restriction, Rights, Shape, ViewRequest,
 };
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_server::Use;
 
-use crate::directory::SYSTEM;
+use crate::directory::{STALE_USERS, SYSTEM};
 use crate::restrictions::Asking;
 use crate::{
     Action, CHANGE_PASSWORD, Context, Decision, Directory, DirectoryError, EVERY_GRAPH, Principal,
@@ -400,6 +401,11 @@ impl Authorizer for UserAuthorizer {
             && !self.directory.database().are_users_recent()
         {
             self.directory.has_news()?;
+        }
+        // `system` is changed by its leader alone, which has every revocation.
+        if required.access != Touches::Read && &*self.graph != SYSTEM {
+            let confirmed = self.directory.database().confirm_rules(Use::Write);
+            confirmed.map_err(|_| Refusal::Undecided(STALE_USERS.to_owned()))?;
         }
         self.surely(|| self.decide_plan(required))
     }

@@ -38,6 +38,7 @@ mod outcomes;
 mod states;
 mod writers;
 
+pub(crate) use delegation::uses_projections;
 pub(crate) use leaders::Located;
 pub use orders::PasswordReset;
 pub(crate) use outcomes::{Leadership, Tag};
@@ -73,6 +74,8 @@ mod topic {
     pub const REGION: &str = "region";
     /// The member is to catch up with `system`.
     pub const RULES: &str = "rules";
+    /// How many elements of a graph have stated periods that begin before an instant.
+    pub const STATED: &str = "stated";
     /// A graph is to be on some members.
     pub const MOVE_GRAPH: &str = "move-graph";
     /// Whether the group of a graph goes on without the member that asks.
@@ -127,6 +130,9 @@ pub(crate) enum About {
     Grpc,
 }
 
+/// How long another member may take to count the elements of a graph.
+const COUNTING_TIME: Duration = Duration::from_mins(10);
+
 /// What a member says about itself.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Status {
@@ -151,6 +157,18 @@ struct Status {
     /// Whether it would lead graphs by delegation. Older programs do not.
     #[serde(default)]
     accepts_delegations: bool,
+    /// Whether it waits for the leases of the others whenever it changes rights. Older programs do so only for policies.
+    #[serde(default)]
+    awaits_leases: bool,
+    /// Whether it cannot follow `system`.
+    #[serde(default)]
+    is_out_of_touch: bool,
+    /// The members that do not answer it.
+    #[serde(default)]
+    silent: BTreeSet<u64>,
+    /// The imports that it runs, by their ids, and whether each is cancelled.
+    #[serde(default)]
+    imports: BTreeMap<String, bool>,
     /// The voters of its graphs that do not have those of `system`. Older programs do not say.
     #[serde(default)]
     voters: BTreeMap<String, BTreeSet<u64>>,
@@ -262,12 +280,27 @@ impl Cluster {
             let cluster = recalling.upgrade().ok_or("this member is stopping")?;
             cluster.ask_about_group(leader, topic::GIVE_BACK, group)
         });
+        let counting = Weak::clone(&cluster.this);
+        cluster
+            .database
+            .count_elsewhere_by(move |member, graph, instant| {
+                let cluster = counting.upgrade().ok_or("this member is stopping")?;
+                let peer = cluster.peer(member)?;
+                let answer = cluster.network.ask(
+                    &peer,
+                    topic::STATED,
+                    format!("{} {graph}", instant.0).into(),
+                );
+                serde_json::from_slice(&cluster.wait(COUNTING_TIME, &peer, answer)?)
+                    .map_err(|error| error.to_string())
+            });
         let spreading = Weak::clone(&cluster.this);
-        cluster.database.spread_rules_by(move || {
-            if let Some(cluster) = spreading.upgrade() {
-                cluster.spread_rules();
-            }
-        });
+        cluster
+            .database
+            .spread_rules_by(move || match spreading.upgrade() {
+                Some(cluster) => cluster.spread_rules(),
+                None => std::thread::sleep(Database::RULES_LEASE),
+            });
         let telling = Weak::clone(&cluster.this);
         cluster.database.tell_others_by(move |order| {
             if let Some(cluster) = telling.upgrade() {
@@ -341,7 +374,16 @@ impl Cluster {
         let mut voters = self.database.voters_by_graph();
         let usual = voters.remove(SYSTEM);
         voters.retain(|_, own| Some(&*own) != usual.as_ref());
+        let silent = self.silent.lock().iter().map(|member| member.0).collect();
         Status {
+            awaits_leases: true,
+            is_out_of_touch: self.database.is_out_of_touch(),
+            silent,
+            imports: self
+                .grpc
+                .get()
+                .map(|(service, _)| service.running_imports())
+                .unwrap_or_default(),
             voters: voters
                 .into_iter()
                 .map(|(name, ids)| (name.to_string(), ids.iter().map(|id| id.0).collect()))

@@ -88,6 +88,7 @@ pub fn of_database(error: &DatabaseError) -> Failure {
         }
         DatabaseError::NoTime
         | DatabaseError::TooShort
+        | DatabaseError::CutsValidTime { .. }
         | DatabaseError::IsAlias { .. }
         | DatabaseError::HasAliases { .. } => ErrorCode::ArgumentError,
         DatabaseError::Residency(_) => ErrorCode::Forbidden,

@@ -24,8 +24,11 @@ pub(crate) fn file(shared: &Shared, path: &str, headers: &HeaderMap, from: IpAdd
     match auditor(shared, headers, from) {
         Ok(auditor) => {
             // Entries tell of all commits, also of those that a policy hides.
-            let may_audit =
-                |graph: &_| auditor.may_use(graph).is_ok() && !auditor.is_restricted_on(graph);
+            let may_audit = |graph: &_| {
+                auditor.may_use(graph).is_ok()
+                    && auditor.may_audit(graph)
+                    && !auditor.is_restricted_on(graph)
+            };
             shared.database.ledger_file_for(path, &may_audit)
         }
         Err(failure) => Response {

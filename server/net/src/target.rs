@@ -19,7 +19,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 use retrograph_graph::{CommitInfo, Graph, GraphError, Isolation};
 use retrograph_raft::GroupId;
-use retrograph_server::DatabaseError;
+use retrograph_server::{DatabaseError, Use};
 
 use crate::admission::AdmissionController;
 use crate::cluster::{Cluster, Located, REMOVED, Tag, Writer};
@@ -29,6 +29,9 @@ use crate::{bookmark, failures};
 
 /// The graph that describes the others. Its nodes are the server's own.
 const SYSTEM: &str = "system";
+
+/// The entry of the metadata with which a client gives up its rights to administer and audit.
+const TOOL: &str = "as_tool";
 
 /// The name that the tools of Neo4j use unless told another.
 pub(crate) const USUAL: &str = "neo4j";
@@ -100,6 +103,8 @@ pub struct Target {
     graph_name: Arc<str>,
     /// The group of the graph, by which its policies are found.
     group: Option<u64>,
+    /// Whether the name was looked up among current aliases.
+    is_name_current: bool,
     as_of: Option<AsOf>,
     is_system: bool,
     cluster: Option<Arc<Cluster>>,
@@ -115,8 +120,10 @@ struct Copy {
     is_system: bool,
     /// Whether the caller has rights that can be revoked.
     is_of_user: bool,
-    /// There is one if the caller may write.
-    writer: Option<Writer>,
+    /// The target, while its name may have been looked up among stale aliases.
+    doubtful: Mutex<Option<Target>>,
+    /// There is one if the caller may write. It keeps the graph from being handed over.
+    _writer: Option<Writer>,
     /// What sufficed last.
     consistency: Mutex<Consistency>,
 }
@@ -126,6 +133,21 @@ impl std::fmt::Debug for Copy {
         f.debug_struct("Copy")
             .field("bookmarks", &self.bookmarks)
             .finish_non_exhaustive()
+    }
+}
+
+impl Copy {
+    /// Makes sure that rights and aliases are current, before the latest version is read.
+    fn confirm_rules(&self) -> Result<(), String> {
+        let mut doubtful = self.doubtful.lock();
+        if let Some(target) = &*doubtful {
+            target.confirm_name(&self.cluster)?;
+            *doubtful = None;
+        }
+        match self.is_of_user && !self.is_system {
+            true => self.cluster.confirm_rules(Use::Read),
+            false => Ok(()),
+        }
     }
 }
 
@@ -144,11 +166,11 @@ impl CatchUp for Copy {
         let consistency = if self.is_system && self.cluster.leading_member().is_none() {
             Consistency::Local
         } else {
-            let renew = |()| match self.is_of_user && !self.is_system {
-                true => self.cluster.renew_rules_lease(),
-                false => Ok(()),
-            };
-            match self.cluster.catch_up(&self.graph).and_then(renew) {
+            match self
+                .cluster
+                .catch_up(&self.graph)
+                .and_then(|()| self.confirm_rules())
+            {
                 Ok(()) => Consistency::Linearizable,
                 // A member that was restarted remembers a leader, which may be gone.
                 Err(_) if self.is_system => Consistency::Local,
@@ -159,15 +181,12 @@ impl CatchUp for Copy {
         Ok(())
     }
 
-    /// The rights are in `system`, so they are as new as that graph. No write may follow a revocation that was acknowledged, so the
-    /// leader of a graph asks the leader of `system` each time.
+    /// The rights are in `system`, so they are as new as that graph.
     fn is_cleared(&self) -> bool {
         let database = self.cluster.database();
         let is_current = || {
             let latest = self.graph.latest();
-            (self.writer.is_none() || database.leads())
-                && database.are_users_recent()
-                && database.cleared(&self.graph) >= latest
+            database.are_users_recent() && database.cleared(&self.graph) >= latest
         };
         !database.is_removed() && (!self.is_of_user || self.is_system || is_current())
     }
@@ -223,6 +242,28 @@ impl Target {
         Ok(())
     }
 
+    /// Catches up with the aliases, and checks that the name still stands for this graph.
+    fn confirm_name(&self, cluster: &Cluster) -> Result<(), String> {
+        cluster.confirm_rules(Use::Read)?;
+        let named = self
+            .name
+            .split_once('@')
+            .map_or(&*self.name, |(name, _)| name);
+        match cluster
+            .database()
+            .resolve(named)
+            .map(|found| found.info.group)
+            == self.group
+        {
+            true => Ok(()),
+            false => Err(self.renamed()),
+        }
+    }
+
+    fn renamed(&self) -> String {
+        format!("`{}` has just become the name of another graph", self.name)
+    }
+
     /// What a transaction on it is run with.
     pub fn options(&self, terms: Terms, caller: &Caller) -> Result<RunOptions, Failure> {
         let impersonated = terms.impersonated.as_deref();
@@ -230,9 +271,23 @@ impl Target {
             .map(|name| caller.identity.impersonate(name))
             .transpose()?;
         let identity = impersonated.as_ref().unwrap_or(&caller.identity);
+        let is_tool = terms
+            .metadata
+            .as_ref()
+            .is_some_and(|it| it.get(TOOL) == Some(&Value::Bool(true)));
+        let lowered = match is_tool {
+            true => identity.as_tool(&self.graph_name, terms.is_read_only)?,
+            false => None,
+        };
+        let identity = lowered.as_ref().unwrap_or(identity);
         identity.may_open(&self.graph_name)?;
         let as_of = terms.as_of.or(self.as_of);
         let may_write = as_of.is_none() && !terms.is_read_only;
+        let is_doubtful = !self.is_name_current && !self.is_system;
+        if let Some(cluster) = self.cluster.as_ref().filter(|_| is_doubtful && may_write) {
+            self.confirm_name(cluster)
+                .map_err(|reason| Failure::new(ErrorCode::Unavailable, reason))?;
+        }
         let copy = self.cluster.as_ref().map(|cluster| {
             Arc::new(Copy {
                 cluster: Arc::clone(cluster),
@@ -243,7 +298,8 @@ impl Target {
                 },
                 is_system: self.is_system,
                 is_of_user: matches!(identity, Identity::User { .. }),
-                writer: self
+                doubtful: Mutex::new((is_doubtful && !may_write).then(|| self.clone())),
+                _writer: self
                     .group
                     .filter(|_| may_write)
                     .map(|group| cluster.writers.begin(GroupId(group))),
@@ -278,8 +334,7 @@ impl Target {
         if let (Some(cluster), Some(tag)) = (&self.cluster, terms.tag) {
             let tagged = cluster.database().graph_of(tag.group);
             if tagged.is_none_or(|tagged| !Arc::ptr_eq(&tagged, &self.graph)) {
-                let message = format!("`{}` has just become the name of another graph", self.name);
-                return Err(Failure::new(ErrorCode::Unavailable, message));
+                return Err(Failure::new(ErrorCode::Unavailable, self.renamed()));
             }
         }
         let authorizer = identity.authorizer(&self.graph_name);
@@ -291,10 +346,11 @@ impl Target {
             catch_up: copy.map(|copy| copy as Arc<dyn CatchUp>),
             is_read_only: terms.is_read_only,
             is_graph_protected: self.is_system,
+            is_tool,
             timeout: terms.timeout,
             isolation: terms.isolation,
             commit: CommitInfo {
-                actor: caller.identity.actor(),
+                actor: lowered.as_ref().unwrap_or(&caller.identity).actor(),
                 on_behalf_of: impersonated.as_ref().map(Identity::actor),
                 source: Some(
                     terms
@@ -398,13 +454,20 @@ impl Targets {
         if self.shared.database.is_removed() {
             return Err(Failure::new(ErrorCode::Unavailable, REMOVED));
         }
+        let is_name_current = self.shared.database.are_rules_current(Use::Read);
         let names = self.shared.database.names_version();
         if let Some((name, found)) = &self.last
             && self.names == names
             && name.as_deref() == named
             && identity.may_open(found.graph_name()).is_ok()
         {
-            return Ok(found.clone());
+            return Ok(match found.clone() {
+                Found::Here(target) => Found::Here(Target {
+                    is_name_current,
+                    ..target
+                }),
+                elsewhere => elsewhere,
+            });
         }
         if let Some(name) = named.and_then(|named| self.stands_for(named, identity)) {
             return self.locate_anywhere(Some(&name), identity);
@@ -445,6 +508,7 @@ impl Targets {
             Ok(graph) => Found::Here(Target {
                 is_system: &*graph_name == SYSTEM,
                 group: database.group_number(&graph),
+                is_name_current,
                 graph_name,
                 name: name.into(),
                 graph,

@@ -163,14 +163,10 @@ impl Database {
         log: &LogStore,
         to: GroupId,
     ) -> Result<(LogPosition, Graph), DatabaseError> {
-        let unusable = |source| DatabaseError::Graph {
-            graph: group.name(),
-            source,
-        };
         let applied = group
             .graph()
             .checkpoint(&groups.join(to.to_string()))
-            .map_err(unusable)?;
+            .map_err(|source| DatabaseError::of_checkpoint(group.name(), groups, source))?;
         let index = LogIndex(applied.applied().index);
         let unwritten = |source| log_failed(groups, source);
         // No entry that the state holds is of a later term than the log's last one.

@@ -93,8 +93,14 @@ pub trait Repositories: Send + Sync {
         cancel: &CancelToken,
     ) -> Result<(), RepositoryError>;
 
-    /// Waits a few seconds at most until the archive has all that is committed.
-    fn await_archive(&self);
+    /// Whether the log is archived.
+    fn has_archive(&self) -> bool;
+
+    /// Waits until the archive has all that is committed in a graph, whichever member leads it.
+    ///
+    /// # Errors
+    /// The archive is not that far after some seconds.
+    fn await_archive(&self, graph: &crate::GraphInfo) -> Result<(), RepositoryError>;
 
     /// Tells the configured repository, if there is one, which legal holds are in force.
     ///

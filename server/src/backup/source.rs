@@ -68,12 +68,9 @@ impl Database {
         };
         let begun = graph.now();
         let is_current = self.is_current(&graph);
-        let copy = graph
-            .checkpoint(directory)
-            .map_err(|source| DatabaseError::Graph {
-                graph: self.name_of(GroupId(group)),
-                source,
-            })?;
+        let copy = graph.checkpoint(directory).map_err(|source| {
+            DatabaseError::of_checkpoint(self.name_of(GroupId(group)), directory, source)
+        })?;
         let created = copy
             .identity()
             .map(|identity| identity.created)

@@ -4,9 +4,9 @@
 //! yet the revocation. A version of a graph is *cleared* on a member once the member has caught up with `system`
 //! after it had that version. Statements of users run only on cleared versions.
 //!
-//! A change of policies needs more, because it also hides data that was cleared before. It is acknowledged only after every
-//! member has it or the [lease](Database::RULES_LEASE) has run out, and a member whose lease has run out catches up with
-//! `system` before it reads the latest version for a user.
+//! The present needs more, because a change of rights, policies or names also concerns data that was cleared before. Such a
+//! change is acknowledged only after every member has it or the [lease](Database::RULES_LEASE) has run out. A member whose
+//! lease has run out [catches up](Database::confirm_rules) with `system` before it reads the latest version or commits.
 
 use std::sync::Arc;
 use std::sync::OnceLock;
@@ -18,7 +18,7 @@ use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_raft::ReadError;
 
-use super::Leader;
+use super::{Leader, PAUSE};
 use crate::database::Database;
 use crate::group::Group;
 
@@ -30,6 +30,18 @@ const CONFIRM_PERIOD: Duration = Duration::from_secs(1);
 
 /// After so long without a confirmation, clients do not wait for another attempt.
 const OUT_OF_TOUCH: Duration = Duration::from_secs(3);
+
+/// How long a statement waits for the lease, which covers an election.
+const LEASE_PATIENCE: Duration = Duration::from_secs(5);
+
+/// What the rights, policies and names of a member are needed for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Use {
+    /// To read the latest version.
+    Read,
+    /// To commit.
+    Write,
+}
 
 #[derive(Default)]
 pub(crate) struct Clearance {
@@ -58,10 +70,47 @@ impl Database {
         }
     }
 
-    /// Whether this member has caught up with `system` within the [lease](Self::RULES_LEASE).
+    /// Whether this member is known, without asking, to have every acknowledged change of rights, policies and names.
     #[must_use]
-    pub fn has_rules_lease(&self) -> bool {
-        self.users_age().is_some_and(|age| age < Self::RULES_LEASE)
+    pub fn are_rules_current(&self, usage: Use) -> bool {
+        let has_lease = || self.users_age().is_some_and(|age| age < Self::RULES_LEASE);
+        !self.is_member()
+            || !self.is_removed()
+                && match usage {
+                    Use::Read => has_lease() || self.trusts_stale_users(),
+                    // An older program that leads the cluster revokes without waiting for leases.
+                    Use::Write => {
+                        has_lease() && (self.leads() || self.leads.others().all_await_leases)
+                    }
+                }
+    }
+
+    /// Catches up with `system` unless the rules [are current](Self::are_rules_current).
+    ///
+    /// # Errors
+    /// The member was removed, or reaches no majority of `system`.
+    pub fn confirm_rules(&self, usage: Use) -> Result<(), ReadError> {
+        let begun = Instant::now();
+        while !self.are_rules_current(usage) {
+            if self.is_removed() {
+                return Err(ReadError::NoLeader);
+            }
+            match self.confirm_users(&[]) {
+                Ok(()) => break,
+                Err(error) if begun.elapsed() > LEASE_PATIENCE => return Err(error),
+                Err(_) => std::thread::sleep(PAUSE),
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether this member cannot follow `system`. It cannot authorize commits then, and so gives up the graphs that it leads.
+    #[must_use]
+    pub fn is_out_of_touch(&self) -> bool {
+        self.is_member()
+            && (self.system.write_failure().is_some()
+                || self.users_age().is_some_and(|age| age >= OUT_OF_TOUCH)
+                || self.leads.others().is_unheard_by_leader)
     }
 
     /// Lets users work at this member however long ago it last reached a majority.

@@ -37,6 +37,12 @@ pub struct OtherMembers {
     pub delegated: HashMap<GroupId, MemberId>,
     /// The members that do not answer.
     pub absent: BTreeSet<MemberId>,
+    /// The members that are up and follow `system`.
+    pub in_touch: BTreeSet<MemberId>,
+    /// Whether the leader of the cluster says that this member does not answer.
+    pub is_unheard_by_leader: bool,
+    /// Whether all of them wait for the leases of the others when they change rights.
+    pub all_await_leases: bool,
 }
 
 /// Why a member did not hand a graph to another one.

@@ -148,6 +148,7 @@ impl Database {
         let system_leader = self.system_leader();
         let absent = self.absent_among(&members);
         let others = self.leads.others();
+        let is_out_of_touch = self.is_out_of_touch();
         let groups: Vec<_> = {
             let groups = self.groups.lock();
             groups
@@ -213,6 +214,15 @@ impl Database {
             shared.follow_members(&wanted, &members);
             match system_leader {
                 _ if id == SYSTEM_GROUP => {}
+                _ if is_out_of_touch => {
+                    let is_able =
+                        |id: &MemberId| wanted.contains_key(id) && others.in_touch.contains(id);
+                    let lacking = shared.group().lacking().unwrap_or_default().into_iter();
+                    let next = lacking
+                        .filter(|(id, _)| is_able(id))
+                        .min_by_key(|(_, lacks)| *lacks);
+                    transfers.extend(next.map(|(next, _)| (shared.group(), next)));
+                }
                 None if is_led_here && is_to_stay => shared.group().rest(&absent),
                 None => {}
                 // Only the leader of the cluster takes over a group that sleeps.

@@ -1,11 +1,13 @@
 //! The errors of a database.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use retrograph_engine::functions::instant_utc;
+use retrograph_errors::ErrorCode;
 use retrograph_graph::GraphError;
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::kv::StoreError;
 use retrograph_graph::replicate::LeadError;
 use retrograph_graph::value::text::to_text;
 use retrograph_raft::{LogError, MemberId};
@@ -120,6 +122,16 @@ pub enum DatabaseError {
         "policies and residency rules need format 7: upgrade all members, and start them without --format-level"
     )]
     PolicyFormatHeld,
+    /// A policy would test a sealed value.
+    #[error(
+        "`{key}` is personal in graph `{graph}`, and a policy cannot test a personal property; test a plain one"
+    )]
+    TestsPersonal {
+        /// The graph.
+        graph: Arc<str>,
+        /// The property.
+        key: Arc<str>,
+    },
     /// An alias or a graph on standby is to be made, which some member would ignore.
     #[error(
         "aliases and releases need format 10: upgrade all members, and start them without --format-level"
@@ -158,7 +170,7 @@ pub enum DatabaseError {
     },
     /// The graph that describes the others stays as it is.
     #[error(
-        "the graph `{SYSTEM}` describes the others; it cannot be dropped, renamed, forked, moved or restored by itself"
+        "the graph `{SYSTEM}` describes the others; it cannot be loaded, dropped, renamed, forked, moved or restored by itself"
     )]
     SystemGraph,
     /// A time to keep history for that is none.
@@ -169,6 +181,21 @@ pub enum DatabaseError {
     /// A graph is to forget what has just happened.
     #[error("a graph keeps its history for a minute at least")]
     TooShort,
+    /// A retention would make stated periods of valid time unreadable.
+    #[error(
+        "{elements} nodes and relationships have periods, stated with VALID FROM, that begin before {}, and this retention would cut \
+         those off for good; save them with `retrograph export --times`, and accept the loss with --accept-loss or {{acceptLoss: true}}",
+        to_text(&instant_utc(instant.0))
+    )]
+    CutsValidTime {
+        /// How many elements have such periods.
+        elements: u64,
+        /// Before when nothing could be read.
+        instant: SystemTime,
+    },
+    /// An option of a retention is unknown or wrong.
+    #[error("the options of a retention are `deletes` and `acceptLoss`, each true or false")]
+    RetentionOption,
     /// Cold history cannot be set up, copied or shared.
     #[error(transparent)]
     Cold(#[from] crate::cold::ColdTierError),
@@ -288,9 +315,64 @@ pub enum DatabaseError {
         /// Why not.
         cause: String,
     },
+    /// A graph is to be dropped while the archive lacks its last commits.
+    #[error("graph `{graph}` is not dropped, because the archive lacks its last commits: {cause}")]
+    NotArchived {
+        /// The graph.
+        graph: Arc<str>,
+        /// Why.
+        cause: String,
+    },
+    /// The copy of a graph cannot be written. The graph itself is intact.
+    #[error("cannot copy graph `{graph}` into {}: {detail}", target.display())]
+    NotCopied {
+        /// The graph.
+        graph: Arc<str>,
+        /// Where the copy was to be.
+        target: PathBuf,
+        /// What failed.
+        detail: String,
+    },
     /// The background thread cannot be started.
     #[error("cannot start a thread")]
     Thread(#[source] std::io::Error),
+}
+
+impl DatabaseError {
+    /// The failure of a checkpoint. The store names its own directory in every error, also if the target is full.
+    pub(crate) fn of_checkpoint(graph: Arc<str>, target: &Path, source: GraphError) -> Self {
+        let detail = match &source {
+            GraphError::Store(
+                StoreError::NoSpace { detail, .. } | StoreError::Failed { detail, .. },
+            ) => detail.clone(),
+            _ => return Self::Graph { graph, source },
+        };
+        Self::NotCopied {
+            graph,
+            target: target.to_owned(),
+            detail,
+        }
+    }
+
+    /// The code with which a statement fails: that of a wrong argument, unless the caller is not at fault.
+    pub(crate) fn code(&self) -> ErrorCode {
+        match self {
+            Self::Registry(error) if error.may_be_done() => ErrorCode::CommitOutcomeUnknown,
+            Self::Registry(RegistryError::Change(error)) => error.code(),
+            Self::Registry(_)
+            | Self::DataDir(_)
+            | Self::Log { .. }
+            | Self::Graph { .. }
+            | Self::Replay { .. }
+            | Self::Flush { .. }
+            | Self::NoLeader
+            | Self::NotRecalled { .. }
+            | Self::NotArchived { .. }
+            | Self::NotCopied { .. }
+            | Self::Thread(_) => ErrorCode::Unavailable,
+            _ => ErrorCode::ArgumentError,
+        }
+    }
 }
 
 /// Why a group's driver did not open.

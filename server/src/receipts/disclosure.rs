@@ -122,6 +122,7 @@ fn prove_property(database: &Arc<Database>) -> Procedure {
         2,
         &[("proof", Type::Bytes)],
         Box::new(|database, context, arguments, sink| {
+            super::procedures::may_audit(context, "graph.proveProperty")?;
             let (read, id) = (context.read, text(arguments, 0));
             let Some(element) = element_of(&id) else {
                 let message = format!("{id:?} is no id of an element, such as n:7 or r:12");

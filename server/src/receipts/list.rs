@@ -166,10 +166,14 @@ fn row(
         );
     }
     if let KeptOpening::Whole(opening) = opening {
-        let parameters = read_parameters(&opening.parameters).unwrap_or_default();
+        let mut parameters = read_parameters(&opening.parameters).unwrap_or_default();
+        let stated = super::spend::take_asker(&mut parameters);
         let parameters = parameters.iter();
         let parameters = parameters.map(|(name, value)| (name.as_str(), value.clone()));
-        let (name, tenant) = name(&opening.principal);
+        let stored = name(&opening.principal);
+        let (name, tenant) = stated
+            .filter(|_| stored.0 == opening.principal)
+            .unwrap_or(stored);
         asked = [
             Value::String(name),
             tenant.map_or(Value::Null, Value::String),

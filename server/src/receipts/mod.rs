@@ -315,7 +315,7 @@ impl Database {
         let asked = |parameters| Asked {
             graph: Arc::clone(graph),
             text: text.to_owned(),
-            parameters: spend::parameters_with(parameters, spent()),
+            parameters: spend::parameters_with(parameters, spent(), &options.origin),
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
             secret: secret.clone(),

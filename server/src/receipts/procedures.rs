@@ -129,6 +129,11 @@ fn policies(database: &Arc<Database>) -> Procedure {
             if let Some(authorizer) = &context.caller.authorizer {
                 graphs.retain(|info| authorizer.may_see(&info.name));
             }
+            if context.caller.is_tool {
+                graphs.retain(|info| {
+                    info.name == database.graph_name(context.caller.origin.database())
+                });
+            }
             let statings =
                 registry::statings(database.system_graph()).map_err(|error| failed(&error))?;
             for info in graphs {
@@ -167,7 +172,7 @@ pub(super) fn sees_all(context: &CallContext<'_>) -> bool {
 }
 
 fn audits(context: &CallContext<'_>) -> bool {
-    context.caller.is_auditor || !context.caller.is_confined
+    context.caller.is_graph_auditor || !context.caller.is_confined
 }
 
 /// Refuses an auditor who is under a policy, and so cannot be shown the records of others.

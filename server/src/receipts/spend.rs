@@ -4,9 +4,12 @@
 
 use std::sync::OnceLock;
 
+use std::sync::Arc;
+
 use retrograph_cypher::is_private;
 use retrograph_engine::{Parameters, QueryError, RuntimeError, Spend, SpendSlot};
 use retrograph_graph::ids::Version;
+use retrograph_graph::value::Value;
 use retrograph_receipt::{Opening, Statement};
 
 use super::values::{read_parameters, write_parameters};
@@ -17,13 +20,32 @@ const SPEND: &str = "retrograph.privacy";
 /// This also bounds the work that an analyst can ask for each row.
 const QUERY_BYTES_MAX: usize = 64 << 10;
 
-/// Refuses parameters that would put a forged spend into a receipt.
+/// The parameter that names an asker who is not stored, because a token states their roles.
+const ASKER: &str = "retrograph.asker";
+
+/// Refuses parameters that would put a forged spend or asker into a receipt.
 pub(super) fn check(parameters: &Parameters) -> Result<(), QueryError> {
-    match parameters.contains_key(SPEND) {
-        true => {
-            Err(RuntimeError::argument(format!("the parameter name `{SPEND}` is reserved")).into())
+    match [SPEND, ASKER]
+        .into_iter()
+        .find(|name| parameters.contains_key(*name))
+    {
+        Some(name) => {
+            Err(RuntimeError::argument(format!("the parameter name `{name}` is reserved")).into())
         }
-        false => Ok(()),
+        None => Ok(()),
+    }
+}
+
+/// Takes the name and the tenant of an asker who is not stored out of the parameters of an opening.
+pub(super) fn take_asker(parameters: &mut Parameters) -> Option<(Arc<str>, Option<Arc<str>>)> {
+    match parameters.remove(ASKER)? {
+        Value::List(parts) => match &*parts {
+            [Value::String(name), Value::String(tenant)] => {
+                Some((Arc::clone(name), Some(Arc::clone(tenant))))
+            }
+            _ => None,
+        },
+        _ => None,
     }
 }
 
@@ -43,13 +65,23 @@ pub(super) fn check_size(
     }
 }
 
-/// The parameters of an opening.
-pub(super) fn parameters_with(parameters: &Parameters, spend: Option<&Spend>) -> Vec<u8> {
-    let Some(spend) = spend else {
+pub(super) fn parameters_with(
+    parameters: &Parameters,
+    spend: Option<&Spend>,
+    origin: &retrograph_engine::Origin,
+) -> Vec<u8> {
+    let asker = origin.user.clone().zip(origin.tenant.clone());
+    if spend.is_none() && asker.is_none() {
         return write_parameters(parameters);
-    };
+    }
     let mut parameters = parameters.clone();
-    parameters.insert(SPEND.to_owned(), spend.facts.clone());
+    parameters.extend(spend.map(|spend| (SPEND.to_owned(), spend.facts.clone())));
+    parameters.extend(asker.map(|(name, tenant)| {
+        (
+            ASKER.to_owned(),
+            Value::list([name, tenant].map(Value::String)),
+        )
+    }));
     write_parameters(&parameters)
 }
 

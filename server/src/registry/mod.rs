@@ -30,12 +30,15 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, Graph, GraphError, GraphRead, Isolation, ScanCursor};
 use retrograph_raft::{GroupId, MemberId};
 
+pub use self::relatives::Relative;
+
 mod holders;
 mod incarnations;
 mod latest;
 pub(crate) mod list;
 pub(crate) mod policies;
 mod receipts;
+mod relatives;
 pub(crate) mod retention;
 
 pub(crate) use holders::{Holders, choose_holders, set_region, set_residency};
@@ -503,22 +506,36 @@ pub(crate) fn reserve(
     })
 }
 
+/// The tenant of the graph of a group, unless that is the default tenant.
+pub(crate) fn tenant_of(read: &GraphRead, group: u64) -> Result<Option<Arc<str>>, RegistryError> {
+    let [own, tenant] = [GROUP, "tenant"].map(|name| key(read, name));
+    for node in nodes(read, LABEL)? {
+        if property(read, node.into(), own)? == Value::Int(group.cast_signed())
+            && let Value::String(tenant) = property(read, node.into(), tenant)?
+        {
+            return Ok(Some(tenant));
+        }
+    }
+    Ok(None)
+}
+
 /// Adds a graph that was made from another. If that is here, the new one has its history up to a version, and its retention
-/// and policy of receipts. It gets its access policies in the same commit. Its receipts are those of incarnation `own_since` and later ones.
+/// and policy of receipts. It gets its tenant and its access policies in the same commit. Its receipts are those of incarnation `own_since` and later ones.
 pub(crate) fn add_fork(
     engine: &Engine,
     system: &Arc<Graph>,
     info: &GraphInfo,
     origin: Option<(GroupId, Version)>,
     (own_since, is_standby): (u64, bool),
-    (inheritance, residency): (&policies::Inheritance, &[Arc<str>]),
+    (inheritance, residency, tenant): (&policies::Inheritance, &[Arc<str>], Option<Arc<str>>),
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
     let number =
         |number: Option<u64>| number.map_or(Value::Null, |number| Value::Int(number.cast_signed()));
     let text = "MATCH (reserved:DroppedGraph {group: $group}) DELETE reserved \
                 WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
-                CREATE (:Graph {name: $name, group: $group, incarnation: $incarnation, ownSince: $ownSince, standby: $standby, \
+                FOREACH (name IN [name IN [$tenant] WHERE name IS NOT NULL] | MERGE (:Tenant {name: name})) \
+                CREATE (:Graph {name: $name, tenant: $tenant, group: $group, incarnation: $incarnation, ownSince: $ownSince, standby: $standby, \
                                 created: $created, members: parent.members, residency: $residency, parent: $parent, forkedAt: $version, \
                                 retention: parent.retention, hotRetention: parent.hotRetention, coldStore: parent.coldStore, receipts: parent.receipts, \
                                 receiptsRequired: parent.receiptsRequired}) \
@@ -535,6 +552,7 @@ pub(crate) fn add_fork(
                 Value::Null
             },
         ),
+        ("tenant", tenant.map_or(Value::Null, Value::String)),
         ("residency", holders::regions_value(residency)),
         ("name", Value::String(Arc::clone(&info.name))),
         ("group", Value::Int(info.group.cast_signed())),
@@ -569,6 +587,14 @@ pub(crate) fn common_version(
             parents.insert(id(group), (id(parent), Version(version.cast_unsigned())));
         }
     }
+    Ok(common_among(&parents, [one, other]))
+}
+
+/// The same, given the parent of each fork and the last version that the fork has of it.
+fn common_among(
+    parents: &HashMap<GroupId, (GroupId, Version)>,
+    [one, other]: [GroupId; 2],
+) -> Option<Version> {
     // A group and those it comes from, each with the last version that it has of them.
     let line = |group| {
         std::iter::successors(Some((group, Version::MAX)), |(group, last)| {
@@ -576,11 +602,11 @@ pub(crate) fn common_version(
             Some((*parent, (*version).min(*last)))
         })
     };
-    Ok(line(one).find_map(|(group, last)| {
+    line(one).find_map(|(group, last)| {
         let mut others = line(other);
         let (_, of_other) = others.find(|(known, _)| *known == group)?;
         Some(last.min(of_other))
-    }))
+    })
 }
 
 /// Takes a graph off the list, with its aliases and what was granted on it: another one of that name begins with nothing.

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphRead};
+use retrograph_graph::{RuleKind, Target};
 use retrograph_policy::Digest;
 use sha2::{Digest as _, Sha256};
 
@@ -55,6 +56,24 @@ pub struct StoredPrivilege {
 }
 
 impl StoredPolicy {
+    /// Whether it may test a property of the elements that have one of some labels or types.
+    #[must_use]
+    pub fn tests(&self, names: &[Arc<str>], key: &str) -> bool {
+        let is_declared = retrograph_policy::Policy::parse(&self.name, &self.text)
+            .is_ok_and(|it| it.properties().any(|it| it == key));
+        // A privilege has its label after the kind of elements, as in `NODES Person`. Cedar can name labels in many ways.
+        let label = self
+            .privilege
+            .as_ref()
+            .and_then(|it| it.segment.split(' ').nth(1))
+            .map(|it| it.trim_matches('`'));
+        let is_plain = |label: &&str| label.chars().all(|it| it.is_alphanumeric() || it == '_');
+        is_declared
+            && label
+                .filter(is_plain)
+                .is_none_or(|label| names.iter().any(|name| **name == *label))
+    }
+
     /// The beginning of a statement on `system` that removes the policies `$removed` and adds the policies `$added`. Each
     /// is a list of [values](Self::to_value).
     pub const CHANGE: &str = "CALL () { UNWIND $removed AS old MATCH (p:Policy {name: old.name}) \
@@ -215,5 +234,41 @@ impl Inheritance {
             ("policies", list(current)),
             ("former", list(former)),
         ]
+    }
+}
+
+impl crate::Database {
+    /// Refuses policies that test a personal property. Such a value is sealed, so every read under the policy would fail.
+    ///
+    /// # Errors
+    /// One of them does, in a graph of which this member has a copy.
+    pub fn check_testable(&self, policies: &[StoredPolicy]) -> Result<(), crate::DatabaseError> {
+        for info in self.graphs()? {
+            let own = Vec::from_iter(policies.iter().filter(|policy| policy.is_of(info.group)));
+            let Some(graph) = own.first().and_then(|_| self.graph(&info.name).ok()) else {
+                continue;
+            };
+            let catalog = graph.read_latest().catalog();
+            for rule in catalog
+                .rules()
+                .iter()
+                .filter(|rule| rule.kind == RuleKind::Personal)
+            {
+                let names =
+                    Vec::from_iter(rule.targets.iter().filter_map(|target| match *target {
+                        Target::Label(label) => catalog.label_name(label),
+                        Target::Type(id) => catalog.type_name(id),
+                    }));
+                for key in rule.keys.iter().filter_map(|key| catalog.key_name(*key)) {
+                    if own.iter().any(|policy| policy.tests(&names, &key)) {
+                        return Err(crate::DatabaseError::TestsPersonal {
+                            graph: info.name,
+                            key,
+                        });
+                    }
+                }
+            }
+        }
+        Ok(())
     }
 }

@@ -38,7 +38,7 @@ struct Local {
 pub(crate) struct Run {
     pub line: String,
     pub since: u64,
-    last: u64,
+    pub last: u64,
     through: Time,
 }
 
@@ -98,7 +98,19 @@ impl Archiver {
                 .records
                 .iter()
                 .any(|record| record.last > record.after);
-        if has_news || now.is_some() && (name::now() - self.written).abs() >= HEARTBEAT {
+        // A restore of everything ends where the archive of `system` ends, so that has to keep up with all graphs.
+        let is_overtaken = || {
+            self.runs.get(&SYSTEM_GROUP).is_some_and(|run| {
+                database.has_moved_graphs()
+                    || led
+                        .iter()
+                        .chain(&followed)
+                        .any(|local| local.graph.applied().time.0 > run.through)
+            })
+        };
+        if has_news
+            || now.is_some() && (is_overtaken() || (name::now() - self.written).abs() >= HEARTBEAT)
+        {
             self.write(repository, segment, is_end)?;
             for (group, last, through) in advanced {
                 self.runs
@@ -202,7 +214,25 @@ impl Archiver {
         if new.is_empty() {
             return Ok(());
         }
-        let records = self.last_records(repository, &new)?;
+        let mut records = self.last_records(repository, &new)?;
+        // While the last leader could not reach the repository, the others may have written any number of segments.
+        let unfound = new
+            .iter()
+            .filter(|local| records.get(&local.line).is_none_or(Record::is_bare));
+        let (lines, since): (Vec<_>, Vec<_>) = unfound
+            .filter_map(|local| {
+                Some((
+                    &*local.line,
+                    self.catalog.latest_of(local.group, &local.line)?.through,
+                ))
+            })
+            .unzip();
+        if let Some(since) = since.into_iter().min() {
+            records.extend(repository.last_records(
+                &repository.segments_from(since - name::CLOCK_MARGIN)?,
+                &lines,
+            )?);
+        }
         for local in new {
             let applied = local.graph.applied().index;
             let (record, snapshot) = (

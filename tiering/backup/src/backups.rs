@@ -14,8 +14,8 @@ use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_objects::{Credentials, Objects};
 use retrograph_server::{
-    BackupJob, BackupRequest, BackupStatistics, Database, DatabaseError, HoldInfo, Repositories,
-    RepositoryError, RestoreRequest,
+    BackupJob, BackupRequest, BackupStatistics, Database, DatabaseError, GraphInfo, HoldInfo,
+    Repositories, RepositoryError, RestoreRequest,
 };
 use tempfile::TempDir;
 use tracing::{info, warn};
@@ -29,6 +29,7 @@ use crate::name;
 use crate::remote::{AskMember, Upload};
 use crate::repository::Repository;
 use crate::service::Status;
+use crate::successes::Successes;
 
 /// The key in a data directory, which is used unless another one is named.
 pub(crate) const KEY_FILE: &str = "backup.key";
@@ -101,6 +102,7 @@ pub struct Backups {
     pub(crate) ask_member: Option<AskMember>,
     pub(crate) uploads: Mutex<HashMap<String, Upload>>,
     pub(crate) status: OnceLock<Arc<Status>>,
+    pub(crate) successes: Successes,
     jobs: Mutex<VecDeque<Listed>>,
     /// A member runs one backup and one restore at a time. Others wait.
     backing_up: Mutex<()>,
@@ -124,6 +126,7 @@ impl Backups {
             database.use_repositories(Weak::<Self>::clone(this));
             Self {
                 this: Weak::clone(this),
+                successes: Successes::of(&database),
                 database,
                 options,
                 ask_member,
@@ -210,20 +213,7 @@ impl Backups {
         work: impl FnOnce(&Job) -> Result<(T, String)>,
     ) -> Result<T> {
         let job = Arc::new(self.new_job(cancel.clone()));
-        // A URL with credentials is refused later, and is not to be listed.
-        let url = if url.contains(['@', '?']) {
-            String::new()
-        } else {
-            url.to_owned()
-        };
-        let shown = BackupJob {
-            kind,
-            url,
-            begun: SystemTime(name::now()),
-            done: 0,
-            total: 0,
-            outcome: None,
-        };
+        let shown = begun(kind, url);
         self.jobs.lock().push_back(Listed {
             job: Arc::clone(&job),
             shown,
@@ -244,14 +234,25 @@ impl Backups {
         {
             listed.shown.outcome = Some(outcome);
         }
-        if let Some(oldest) = jobs
-            .iter()
-            .position(|listed| listed.shown.outcome.is_some())
-            .filter(|_| jobs.len() > JOBS_KEPT)
-        {
-            jobs.remove(oldest);
-        }
+        forget_oldest(&mut jobs);
         result.map(|(value, _)| value)
+    }
+
+    /// Lists a failure of the service, which may come before any job begins. It takes the place of an equal one.
+    pub(crate) fn list_failure(&self, kind: &'static str, url: &str, reason: String) {
+        let shown = BackupJob {
+            outcome: Some(Err(reason)),
+            ..begun(kind, url)
+        };
+        let mut jobs = self.jobs.lock();
+        jobs.retain(|it| {
+            (it.shown.kind, &it.shown.url, &it.shown.outcome) != (kind, &shown.url, &shown.outcome)
+        });
+        jobs.push_back(Listed {
+            job: Arc::default(),
+            shown,
+        });
+        forget_oldest(&mut jobs);
     }
 
     /// Makes a backup of the graphs of some groups, or of all, as a job.
@@ -266,6 +267,9 @@ impl Backups {
             let (repository, new_key) = self.open_with_new_key(url)?;
             repository.record_holds(&self.holds()?)?;
             let backup = self.create(&repository, groups, is_partial, job)?;
+            if backup.is_complete {
+                self.successes.update(url, |it| it.backed_up = it.backed_up.max(Some(backup.begun)));
+            }
             let sum = |of: fn(&Snapshot) -> u64| backup.snapshots.iter().map(of).sum::<u64>();
             let mut summary = format!("backup {} has {} bytes, of which {} were uploaded", backup.id, sum(|it| it.bytes), sum(|it| it.uploaded));
             if groups.is_none() && !backup.is_complete {
@@ -279,11 +283,75 @@ impl Backups {
     }
 }
 
+/// A job that begins now.
+fn begun(kind: &'static str, url: &str) -> BackupJob {
+    // A URL with credentials is refused later, and is not to be listed.
+    let url = if url.contains(['@', '?']) {
+        String::new()
+    } else {
+        url.to_owned()
+    };
+    BackupJob {
+        kind,
+        url,
+        begun: SystemTime(name::now()),
+        done: 0,
+        total: 0,
+        outcome: None,
+    }
+}
+
+fn forget_oldest(jobs: &mut VecDeque<Listed>) {
+    if let Some(oldest) = jobs
+        .iter()
+        .position(|listed| listed.shown.outcome.is_some())
+        .filter(|_| jobs.len() > JOBS_KEPT)
+    {
+        jobs.remove(oldest);
+    }
+}
+
 fn await_turn<'a>(turn: &'a Mutex<()>, job: &Job) -> Result<MutexGuard<'a, ()>> {
     loop {
         job.check()?;
         if let Some(turn) = turn.try_lock_for(POLL) {
             return Ok(turn);
+        }
+    }
+}
+
+/// How long placing or releasing a hold waits for the repository.
+const HOLDS_PATIENCE: Duration = Duration::from_secs(5);
+
+impl Backups {
+    /// Brings the archive up to date before a graph is restored from it.
+    fn archive_for(&self, request: &RestoreRequest) -> Result<(), RepositoryError> {
+        let Some(status) = self
+            .status
+            .get()
+            .filter(|it| self.has_archive() && it.schedule.url == request.url)
+        else {
+            return Ok(());
+        };
+        status.await_round(std::time::Instant::now() + crate::service::ARCHIVE_PATIENCE);
+        let listed = self
+            .database
+            .graphs()?
+            .into_iter()
+            .find(|info| *info.name == *request.graph);
+        // A graph that is broken is restored as far as the archive goes, and the job says how far that is.
+        let is_usable = |info: &GraphInfo| match self.database.graph(&info.name) {
+            Ok(graph) => {
+                self.database.is_current(&graph)
+                    && !self.database.stopped_graphs().contains(&info.name)
+            }
+            Err(error) => matches!(error, DatabaseError::Elsewhere { .. }),
+        };
+        match listed.filter(is_usable).map(|info| self.archive_all_of(&info)) {
+            Some(Err(cause)) if request.as_of.is_none() && request.backup.is_none() => {
+                Err(format!("the archive lacks the last commits of graph `{}`: {cause}; name a moment or a backup", request.graph).into())
+            }
+            _ => Ok(()),
         }
     }
 }
@@ -316,12 +384,13 @@ impl Repositories for Backups {
         cancel: &CancelToken,
     ) -> Result<(), RepositoryError> {
         self.database.check_new_name(&request.into)?;
+        self.database.check_restorable_here(&request.graph)?;
+        self.archive_for(request)?;
         Ok(
             self.run("restore", &self.restoring, &request.url, cancel, |job| {
                 let access = &self.options.access;
                 let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
                 let repository = Repository::open(&request.url, &access.credentials()?, key)?;
-                self.await_archive();
                 let restored = repository.restore_graph(&self.database, request, by, job)?;
                 Ok((
                     (),
@@ -336,19 +405,32 @@ impl Repositories for Backups {
         )
     }
 
-    fn await_archive(&self) {
-        if let Some(status) = self.status.get() {
-            status.await_archive();
-        }
+    fn has_archive(&self) -> bool {
+        self.status
+            .get()
+            .is_some_and(|status| status.schedule.archive_interval.is_some())
+    }
+
+    fn await_archive(&self, graph: &GraphInfo) -> Result<(), RepositoryError> {
+        self.archive_all_of(graph)
     }
 
     fn record_holds(&self) -> Result<(), RepositoryError> {
-        let Some(status) = self.status.get() else {
+        let (Some(status), Some(backups)) = (self.status.get(), self.this.upgrade()) else {
             return Ok(());
         };
-        Ok(self
-            .open_to_write(&status.schedule.url)?
-            .record_holds(&self.holds()?)?)
+        let (url, (done, outcome)) = (status.schedule.url.clone(), std::sync::mpsc::channel());
+        // A store that is silent must not hold up the statement. The write goes on behind it.
+        retrograph_graph::background::start("retrograph-holds", move || {
+            let _ = done.send(
+                backups
+                    .open_to_write(&url)
+                    .and_then(|repository| repository.record_holds(&backups.holds()?)),
+            );
+        })?;
+        Ok(outcome
+            .recv_timeout(HOLDS_PATIENCE)
+            .map_err(|_| "the repository does not answer")??)
     }
 
     fn answer(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {

@@ -33,6 +33,7 @@ mod repository;
 mod restore;
 mod segment;
 mod service;
+mod successes;
 mod verify;
 
 pub use backups::{Access, Backups, Options};

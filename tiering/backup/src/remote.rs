@@ -34,6 +34,12 @@ struct Question {
     name: String,
 }
 
+/// Asks the leader of a graph to archive all of its log.
+#[derive(Serialize, Deserialize)]
+struct ArchiveQuestion {
+    archive: u64,
+}
+
 #[derive(Serialize, Deserialize)]
 struct Answer {
     done: u64,
@@ -109,7 +115,59 @@ impl Backups {
         }
     }
 
+    /// Waits until the archive has all commits of a graph, and asks the members that hold it unless this one leads it.
+    pub(crate) fn archive_all_of(&self, info: &GraphInfo) -> Result<(), RepositoryError> {
+        let mut failure = match self.archive_own(info.group) {
+            Err(error) => return Err(error),
+            Ok(true) => return Ok(()),
+            Ok(false) => "no member leads the graph".to_owned(),
+        };
+        let question = to_json(&ArchiveQuestion {
+            archive: info.group,
+        });
+        for member in self
+            .database
+            .holders()?
+            .remove(&info.name)
+            .unwrap_or_default()
+        {
+            match self
+                .ask_member
+                .as_ref()
+                .map(|ask| ask(member.0, question.clone()))
+            {
+                Some(Ok(answer)) if answer == to_json(&true) => return Ok(()),
+                Some(Err(reason)) => failure = format!("member {member}: {reason}"),
+                _ => {}
+            }
+        }
+        Err(failure.into())
+    }
+
+    /// Archives all commits of a graph. Returns false if this member does not lead it.
+    fn archive_own(&self, group: u64) -> Result<bool, RepositoryError> {
+        let status = self
+            .status
+            .get()
+            .filter(|status| status.schedule.archive_interval.is_some());
+        let status = status.ok_or("this member archives no log")?;
+        match self
+            .database
+            .local_graph(group)?
+            .filter(|graph| graph.is_leading())
+        {
+            None => Ok(false),
+            Some(graph) if status.await_index(group, graph.applied().index) => Ok(true),
+            Some(_) => {
+                Err("the repository cannot be written, and the server's log says why".into())
+            }
+        }
+    }
+
     pub(crate) fn answer_member(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {
+        if let Ok(ArchiveQuestion { archive }) = serde_json::from_slice(question) {
+            return Ok(to_json(&self.archive_own(archive)?));
+        }
         let question: Question = serde_json::from_slice(question)?;
         let mut uploads = self.uploads.lock();
         for (_, abandoned) in
@@ -167,10 +225,8 @@ impl Backups {
     /// Ends the uploads for other members.
     pub(crate) fn end_uploads(&self) {
         let uploads = std::mem::take(&mut *self.uploads.lock());
-        for upload in uploads.into_values() {
-            upload.job.cancel();
-            // The member that asked tries another one.
-            let _ = upload.thread.join();
-        }
+        // The member that asked tries another one.
+        uploads.values().for_each(|upload| upload.job.cancel());
+        background::join_or_leave(uploads.into_values().map(|upload| upload.thread));
     }
 }

@@ -41,6 +41,13 @@ pub(crate) struct Record {
     pub entries: Vec<(u64, usize)>,
 }
 
+impl Record {
+    /// Whether it only says that a member has stopped leading. It may be written long after the next leader has gone on.
+    pub(crate) const fn is_bare(&self) -> bool {
+        self.head.is_none() && self.entries.is_empty()
+    }
+}
+
 /// A segment.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Segment {
@@ -138,18 +145,19 @@ impl Repository {
         while let Some(folder) = folders.pop().filter(|_| names.len() < SEARCHED_MAX) {
             names.splice(..0, self.segments_in(&folder)?);
         }
+        names.drain(..names.len().saturating_sub(SEARCHED_MAX));
         Ok(names)
     }
 
-    /// The last record of each of some lines, among the last of some segments. Damaged segments are passed over.
+    /// The last record of each of some lines, among some segments. Damaged segments are passed over.
     pub(crate) fn last_records(
         &self,
         segments: &[String],
         lines: &[&str],
     ) -> Result<HashMap<String, Record>> {
         let mut missing: HashSet<_> = lines.iter().copied().collect();
-        let mut found = HashMap::new();
-        for name in segments.iter().rev().take(SEARCHED_MAX) {
+        let mut found = HashMap::<String, Record>::new();
+        for name in segments.iter().rev() {
             if missing.is_empty() {
                 break;
             }
@@ -157,11 +165,20 @@ impl Repository {
                 Err(error) if error.is_damage() => continue,
                 segment => segment?,
             };
-            let wanted = segment
-                .records
-                .into_iter()
-                .filter(|record| missing.remove(&*record.line));
-            found.extend(wanted.map(|record| (record.line.clone(), record)));
+            for record in segment.records {
+                if !missing.contains(&*record.line) {
+                    continue;
+                }
+                if !record.is_bare() {
+                    missing.remove(&*record.line);
+                }
+                if found
+                    .get(&record.line)
+                    .is_none_or(|later| later.last <= record.last)
+                {
+                    found.insert(record.line.clone(), record);
+                }
+            }
         }
         Ok(found)
     }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use retrograph_engine::CancelToken;
 use retrograph_errors::chain;
 use retrograph_graph::background;
 use retrograph_server::BackupStatistics;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use crate::archive::{Archiver, Run};
 use crate::backups::Backups;
@@ -22,7 +22,13 @@ use crate::name::{self, Time};
 use crate::repository::Repository;
 
 /// How long a drop or a restore waits for the archive.
-const ARCHIVE_PATIENCE: Duration = Duration::from_secs(3);
+pub(crate) const ARCHIVE_PATIENCE: Duration = Duration::from_secs(10);
+
+/// How often the progress of a working archive is written to the data directory.
+const NOTING_PERIOD: Time = 30_000_000;
+
+/// How soon another round is asked for after one that has not brought the archive far enough.
+const ROUND_PAUSE: Duration = Duration::from_millis(100);
 /// How often the scheduler looks whether a backup is due.
 const TICK: Duration = Duration::from_millis(250);
 /// How often it looks for the backups of others.
@@ -67,7 +73,8 @@ struct State {
 /// What the threads share with each other and with the database.
 pub(crate) struct Status {
     pub(crate) schedule: Schedule,
-    started: Time,
+    /// When the database was made, from when on it has lacked a backup.
+    created: Time,
     state: Mutex<State>,
     changed: Condvar,
     cancel: CancelToken,
@@ -77,29 +84,43 @@ impl Status {
     pub(crate) fn statistics(&self) -> BackupStatistics {
         let state = self.state.lock();
         BackupStatistics {
-            age: name::age(state.backed_up.unwrap_or(self.started)),
+            age: name::age(state.backed_up.unwrap_or(self.created)),
             interval: self.schedule.interval,
             archive_lag: self
                 .schedule
                 .archive_interval
-                .map(|_| name::age(state.archived.max(self.started))),
+                .map(|_| name::age(state.archived)),
             archive_gaps: state.gaps,
             failures: state.failures,
         }
     }
 
-    pub(crate) fn await_archive(&self) {
-        if self.schedule.archive_interval.is_some() {
-            let mut state = self.state.lock();
-            state.rounds_asked += 1;
-            let asked = state.rounds_asked;
-            self.changed.notify_all();
-            self.changed.wait_while_for(
-                &mut state,
-                |state| state.rounds_ended < asked,
-                ARCHIVE_PATIENCE,
-            );
+    /// Waits for a round of the archiver that begins now. Returns whether it has ended in time.
+    pub(crate) fn await_round(&self, deadline: Instant) -> bool {
+        let mut state = self.state.lock();
+        state.rounds_asked += 1;
+        let asked = state.rounds_asked;
+        self.changed.notify_all();
+        !self
+            .changed
+            .wait_while_until(&mut state, |state| state.rounds_ended < asked, deadline)
+            .timed_out()
+    }
+
+    /// Waits until this member has archived the log of a group up to an index. Returns whether it has.
+    pub(crate) fn await_index(&self, group: u64, index: u64) -> bool {
+        let deadline = Instant::now() + ARCHIVE_PATIENCE;
+        let is_archived = || {
+            self.state
+                .lock()
+                .runs
+                .get(&group)
+                .is_some_and(|run| run.last >= index)
+        };
+        while self.await_round(deadline) && !is_archived() && Instant::now() < deadline {
+            std::thread::sleep(ROUND_PAUSE);
         }
+        is_archived()
     }
 }
 
@@ -115,10 +136,23 @@ impl Service {
     /// # Errors
     /// The system starts no thread.
     pub fn start(backups: &Arc<Backups>, schedule: Schedule) -> io::Result<Self> {
+        let now = name::now();
+        let is_archived = schedule.archive_interval.is_some();
+        let known = backups.successes.update(&schedule.url, |it| {
+            it.archived = it.archived.or(Some(now)).filter(|_| is_archived)
+        });
         let status = Status {
             schedule,
-            started: name::now(),
-            state: Mutex::default(),
+            created: backups
+                .database
+                .system_graph()
+                .identity()
+                .map_or(now, |identity| identity.created.0),
+            state: Mutex::new(State {
+                backed_up: known.backed_up,
+                archived: known.archived.unwrap_or(now),
+                ..State::default()
+            }),
             changed: Condvar::new(),
             cancel: CancelToken::new(),
         };
@@ -153,9 +187,13 @@ impl Drop for Service {
         self.status.state.lock().is_stopping = true;
         self.status.cancel.cancel();
         self.status.changed.notify_all();
-        for thread in self.threads.drain(..) {
-            // A thread that has panicked has said so.
-            let _ = thread.join();
+        if !background::join_or_leave(self.threads.drain(..))
+            && self.status.schedule.archive_interval.is_some()
+        {
+            let archived = name::shown(self.status.state.lock().archived);
+            warn!(
+                "the repository does not answer; the commits since {archived} stay in the log, and are archived after the next start"
+            );
         }
     }
 }
@@ -167,16 +205,24 @@ struct Connection<'a> {
     repository: Option<Repository>,
     /// What the thread does, as the log says it.
     work: &'static str,
+    /// The same as the kind of a job.
+    kind: &'static str,
     has_failed: bool,
 }
 
 impl<'a> Connection<'a> {
-    const fn new(backups: &'a Backups, status: &'a Status, work: &'static str) -> Self {
+    const fn new(
+        backups: &'a Backups,
+        status: &'a Status,
+        kind: &'static str,
+        work: &'static str,
+    ) -> Self {
         Self {
             backups,
             status,
             repository: None,
             work,
+            kind,
             has_failed: false,
         }
     }
@@ -198,6 +244,8 @@ impl<'a> Connection<'a> {
             Err(cause) => {
                 self.repository = None;
                 self.status.state.lock().failures += 1;
+                self.backups
+                    .list_failure(self.kind, &self.status.schedule.url, chain(&cause));
                 if !std::mem::replace(&mut self.has_failed, true) {
                     error!(
                         cause = chain(&cause),
@@ -213,7 +261,7 @@ impl<'a> Connection<'a> {
 fn archive(backups: &Backups, status: &Status, interval: Duration) {
     let (mut archiver, mut connection) = (
         Archiver::default(),
-        Connection::new(backups, status, "archiving the log"),
+        Connection::new(backups, status, "archive", "archiving the log"),
     );
     loop {
         let (asked, is_last) = {
@@ -238,6 +286,18 @@ fn archive(backups: &Backups, status: &Status, interval: Duration) {
         }
         state.rounds_ended = asked;
         status.changed.notify_all();
+        let (archived, is_urgent) = (state.archived, is_last || is_complete.is_none());
+        MutexGuard::unlocked(&mut state, || {
+            backups.successes.update(&status.schedule.url, |it| {
+                if is_urgent
+                    || it
+                        .archived
+                        .is_none_or(|noted| archived - noted > NOTING_PERIOD)
+                {
+                    it.archived = Some(archived);
+                }
+            })
+        });
         if is_last {
             return;
         }
@@ -271,7 +331,7 @@ fn keep_schedule(backups: &Backups, status: &Status) {
         refreshed: None,
     };
     let (mut connection, mut pause) = (
-        Connection::new(backups, status, "the scheduled backup"),
+        Connection::new(backups, status, "backup", "the scheduled backup"),
         TICK,
     );
     loop {
@@ -339,7 +399,11 @@ impl Scheduler<'_> {
             .backups
             .iter()
             .rfind(|backup| backup.is_complete);
-        self.status.state.lock().backed_up = complete.map(|backup| backup.begun);
+        let backed_up = complete.map(|backup| backup.begun);
+        self.status.state.lock().backed_up = backed_up;
+        self.backups
+            .successes
+            .update(&self.status.schedule.url, |it| it.backed_up = backed_up);
         Ok(())
     }
 

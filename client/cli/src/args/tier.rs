@@ -10,14 +10,20 @@ use crate::past::Kept;
 #[derive(Debug, Subcommand)]
 pub enum RetentionAction {
     /// Say for how long a graph keeps its history, and where; what is older is gone for good
-    #[command(after_help = "Example: retrograph retention set harbor --hot 90d\n\
+    #[command(after_help = "Example: retrograph retention set harbor --keep 90d\n\
         Example: retrograph retention set harbor --hot 90d --cold 7y --store s3://bucket/history\n\
         Example: retrograph retention set harbor --texts 30d")]
     Set {
         /// The graph
         graph: String,
-        /// How long history stays on the members: so many years (7y), days (90d), hours (36h) or minutes (30m), or `forever`
-        #[arg(long, value_name = "TIME", value_parser = Kept::parse, required_unless_present = "texts")]
+        /// After how long history is deleted: so many years (7y), days (90d), hours (36h) or minutes (30m), or `forever`
+        #[arg(long, value_name = "TIME", value_parser = Kept::parse, conflicts_with_all = ["hot", "cold", "store"])]
+        keep: Option<Kept>,
+        /// Delete history although that cuts off periods that were stated with VALID FROM
+        #[arg(long)]
+        accept_loss: bool,
+        /// After how long history moves from the members to the store; this deletes nothing
+        #[arg(long, value_name = "TIME", value_parser = Kept::parse, required_unless_present_any = ["texts", "keep"])]
         hot: Option<Kept>,
         /// How long receipts keep the texts and parameters of their queries; needs a keyring
         #[arg(long, value_name = "TIME", value_parser = Kept::parse)]

@@ -86,6 +86,8 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
     let query = match action {
         RetentionAction::Set {
             graph,
+            keep,
+            accept_loss,
             hot,
             cold,
             store,
@@ -94,7 +96,7 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
         } => {
             if let Some(texts) = texts {
                 let (graph, text) = (
-                    Some(graph.clone()),
+                    Some("system".to_owned()),
                     Some(past::text_retention(&graph, &texts)),
                 );
                 query::run(
@@ -106,24 +108,36 @@ pub fn retention(place: &Place, action: RetentionAction) -> Result<(), Failure> 
                     },
                 )?;
             }
-            let Some(hot) = hot else {
+            let deletes = keep.is_some();
+            let Some(period) = keep.or(hot) else {
                 return Ok(());
             };
-            let arguments = past::retention(&graph, &hot, cold.as_ref(), store.as_deref());
+            let arguments = past::retention(
+                &graph,
+                &period,
+                (cold.as_ref(), store.as_deref()),
+                deletes,
+                accept_loss,
+            );
             let mut session = query::begin(place, &QueryArguments::default())?;
-            session.use_graph(&graph)?;
-            // Older servers cannot tell; any other failure comes again when the retention is set.
-            let cuts =
-                format!("CALL graph.retentionCuts({arguments}) YIELD warning RETURN warning");
-            let warnings = super::receipt::rows(&*session, &cuts);
-            for warning in warnings.unwrap_or_default().into_iter().flatten() {
+            session.use_graph("system")?;
+            // Any failure comes again when the retention is set.
+            let cuts = format!(
+                "CALL graph.retentionCuts({arguments}) YIELD elements, warning WHERE elements = 0 OR {accept_loss} RETURN warning"
+            );
+            for warning in super::receipt::rows(&*session, &cuts)
+                .unwrap_or_default()
+                .into_iter()
+                .flatten()
+            {
                 if let Value::String(warning) = warning {
                     crate::terminal::complain(&format!("warning: {warning}"));
                 }
             }
+            drop(session);
             QueryArguments {
                 text: Some(format!("CALL graph.retain({arguments})")),
-                graph: Some(graph),
+                graph: Some("system".to_owned()),
                 ..QueryArguments::default()
             }
         }

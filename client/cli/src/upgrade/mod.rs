@@ -206,10 +206,31 @@ fn formats(changes: &[FormatChange], level: Option<u32>, known: u32) -> Vec<Find
         _ if opened > known => (Level::Warning, format!("the first start of this program, or of the last member of a cluster; set format_level = {known} to put that off")),
         _ if known >= NEWEST_FORMAT => (Level::Note, "none, because the data has the newest format already".to_owned()),
         level if level <= known => (Level::Note, format!("none while format_level = {level} is in force, from the first command of this program on; it comes when you remove that setting")),
-        _ => (Level::Warning, format!("the first use of a feature with a format above {known}, such as a fork, a policy or an alias; set format_level = {known} to refuse those")),
+        _ => (Level::Warning, format!("the first use of a feature with a format above {known} ({}); set format_level = {known} to refuse those", features_above(known))),
     };
     findings.push(importance.of("format", "point of no return", text));
     findings
+}
+
+/// The features whose first use raises the format of the data above a given one.
+fn features_above(known: u32) -> String {
+    let features = [
+        (3, "retention"),
+        (4, "a stated valid time"),
+        (5, "the provenance of a deletion"),
+        (6, "a fork"),
+        (7, "a policy"),
+        (8, "cold history"),
+        (9, "a legal hold or personal data"),
+        (10, "an alias"),
+    ];
+    Vec::from_iter(
+        features
+            .into_iter()
+            .filter(|(format, _)| *format > known)
+            .map(|(_, name)| name),
+    )
+    .join(", ")
 }
 
 /// Replays the receipts that the graphs keep, and counts them by what has come of it.

@@ -430,14 +430,8 @@ impl Directory {
             commit: actor.into().commit(activity),
             ..RunOptions::default()
         };
-        let has_policies = || {
-            self.snapshot()
-                .map(|snapshot| !snapshot.policies.is_empty())
-        };
-        let had_policies = has_policies()?;
         self.query(text, Parameters::from_iter(parameters), &options)?;
-        // Roles, attributes and tenants decide which policies apply.
-        if activity != RECORDING && (had_policies || has_policies()?) {
+        if activity != RECORDING {
             self.database.spread_rules();
         }
         Ok(())

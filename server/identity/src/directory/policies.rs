@@ -166,6 +166,7 @@ impl Directory {
     ) -> Result<()> {
         if !changes.added.is_empty() {
             self.database.require_policy_format()?;
+            self.database.check_testable(&changes.added)?;
         }
         let list = |policies: &[StoredPolicy]| {
             Value::List(policies.iter().map(StoredPolicy::to_value).collect())

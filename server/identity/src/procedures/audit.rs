@@ -16,7 +16,7 @@ pub(super) fn entries() -> Vec<Entry> {
     vec![
         Entry::new(Needs::AUDIT,
             "audit.failedLogins",
-            "Failed logins, the last first: of the users of the caller's tenant, or all.",
+            "Failed logins, the last first: of the users of the caller's tenant, or all for an administrator.",
         )
         .may_take("limit", Type::Integer)
         .gives("user", Type::String)
@@ -29,7 +29,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .rows(failed_logins),
         Entry::new(Needs::AUDIT,
             "audit.changes",
-            "Who changed users, roles, keys and graphs, the last first: by users of the caller's tenant, or all.",
+            "Who changed users, roles, keys and graphs, the last first: what concerns the caller's tenant, or all for an administrator.",
         )
         .may_take("limit", Type::Integer)
         .gives("version", Type::Integer)
@@ -45,13 +45,10 @@ pub(super) fn entries() -> Vec<Entry> {
 
 /// The tenant whose users an auditor may know about; none for those who may know about all.
 fn audited_tenant(call: &Call<'_, '_>) -> Result<Option<Arc<str>>, QueryError> {
-    let caller = call.context.caller;
-    let mut users = call.directory.users()?.into_iter();
-    let user = users.find(|user| user.name == caller.user);
-    let tenant = user.map_or_else(|| DEFAULT_TENANT.into(), |user| user.tenant);
-    // Nobody's failures and the program's own changes belong to the tenant that was there first.
-    let knows_all = !caller.is_confined || &*tenant == DEFAULT_TENANT;
-    Ok((!knows_all).then_some(tenant))
+    match call.context.caller.is_confined {
+        true => Ok(Some(call.user()?.principal()?.tenant)),
+        false => Ok(None),
+    }
 }
 
 fn failed_logins(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
@@ -60,7 +57,8 @@ fn failed_logins(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
     let users = call.directory.users()?;
     let is_own = |name: &str| {
         let user = users.iter().find(|user| &*user.name == name);
-        user.is_some_and(|user| Some(&user.tenant) == tenant.as_ref())
+        // Nobody's failures belong to the tenant that was there first.
+        Some(user.map_or(DEFAULT_TENANT, |user| &*user.tenant)) == tenant.as_deref()
     };
     let (failures, has_older) = call
         .directory
@@ -81,16 +79,9 @@ fn failed_logins(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
 fn changes(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
     let limit = call.arguments.limit(0)?;
     let tenant = audited_tenant(call)?;
-    let users = call.directory.users()?;
-    let is_own = |id: &str| {
-        let user = users.iter().find(|user| &*user.id == id);
-        user.is_some_and(|user| Some(&user.tenant) == tenant.as_ref())
-    };
-    let (changes, has_older) = call.directory.changes(
-        limit,
-        |change| tenant.is_none() || is_own(&change.actor),
-        || (call.context.check)(0),
-    )?;
+    let (changes, has_older) = call
+        .directory
+        .changes(limit, tenant.as_deref(), || (call.context.check)(0))?;
     let optional = |text: Option<Arc<str>>| text.map_or(Value::Null, Value::String);
     let row = |change: AuditedChange| {
         vec![

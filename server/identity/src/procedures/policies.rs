@@ -110,7 +110,9 @@ fn readable<'s>(call: &Call<'_, '_>, snapshot: &'s Snapshot) -> Vec<(Arc<str>, &
     let caller = call.context.caller;
     let mut all = listed(snapshot);
     if let Some(authorizer) = caller.authorizer.as_ref().filter(|_| caller.is_confined) {
-        all.retain(|(graph, _)| authorizer.may_see(graph) && !authorizer.is_restricted_on(graph));
+        all.retain(|(graph, _)| {
+            authorizer.may_see(graph) && caller.audits(graph) && !authorizer.is_restricted_on(graph)
+        });
     }
     all
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_cypher::Detail;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, Refusal, RuntimeError};
 use retrograph_graph::value::Value;
@@ -50,9 +51,9 @@ pub(super) fn entries() -> Vec<Entry> {
             "Grants roles a privilege on elements, given as {actions, properties, elements, labels, where, operator, value} in \
              the words of GRANT.",
         )
-        .does(|call| Ok(call.directory.add_privileges(call.actor(), "GRANT", &privileges(call)?)?)),
+        .does(|call| add(call, "GRANT")),
         on_privileges("policy.deny", "Denies roles a privilege on elements, given as for policy.grant.")
-            .does(|call| Ok(call.directory.add_privileges(call.actor(), "DENY", &privileges(call)?)?)),
+            .does(|call| add(call, "DENY")),
         on_privileges("policy.revoke", "Removes a grant and a denial of a privilege on elements, or `only` the 'GRANT' or the 'DENY'.")
             .may_take("only", Type::String)
             .does(|call| {
@@ -66,6 +67,75 @@ pub(super) fn entries() -> Vec<Entry> {
             }),
         columns.into_iter().fold(list, |entry, name| entry.gives(name, Type::String)).rows(rows),
     ]
+}
+
+/// Grants or denies. A name that no element has is allowed, because rules may precede the data, but a misspelt denial hides
+/// nothing, so the caller is warned.
+fn add(call: &Call<'_, '_>, effect: &str) -> Result<(), QueryError> {
+    let (privileges, database) = (privileges(call)?, call.directory.database());
+    call.directory
+        .add_privileges(call.actor(), effect, &privileges)?;
+    let mut names = Vec::from_iter(privileges.graphs.iter().map(|name| Arc::from(&**name)));
+    if privileges
+        .graphs
+        .iter()
+        .any(|name| name == crate::EVERY_GRAPH)
+    {
+        names = database
+            .graphs()
+            .into_iter()
+            .flatten()
+            .map(|info| info.name)
+            .collect();
+    }
+    let catalogs = Vec::from_iter(
+        names
+            .iter()
+            .filter_map(|name| Some(database.graph(name).ok()?.read_latest().catalog())),
+    );
+    if catalogs.is_empty() {
+        return Ok(());
+    }
+    let warn = |detail, what: &str| {
+        call.context.drawn.remark(
+            detail,
+            format!("{what}, so this privilege concerns nothing yet"),
+        )
+    };
+    for name in &privileges.labels {
+        let is_label = catalogs.iter().any(|it| it.label(name).is_some());
+        let is_type = catalogs
+            .iter()
+            .any(|it| it.relationship_type(name).is_some());
+        match &*privileges.elements {
+            "NODES" if !is_label => warn(
+                Detail::UnknownLabel,
+                &format!("no node has ever had the label `{name}`"),
+            ),
+            "RELATIONSHIPS" if !is_type => warn(
+                Detail::UnknownRelationshipType,
+                &format!("no relationship has ever had the type `{name}`"),
+            ),
+            _ if !is_label && !is_type => warn(
+                Detail::UnknownLabel,
+                &format!("nothing has ever had the label or type `{name}`"),
+            ),
+            _ => {}
+        }
+    }
+    for name in privileges
+        .keys
+        .iter()
+        .chain(privileges.condition.iter().map(|(key, ..)| key))
+    {
+        if catalogs.iter().all(|it| it.key(name).is_none()) {
+            warn(
+                Detail::UnknownPropertyKey,
+                &format!("nothing has ever had the property `{name}`"),
+            );
+        }
+    }
+    Ok(())
 }
 
 fn on_privileges(name: &'static str, description: &'static str) -> Entry {

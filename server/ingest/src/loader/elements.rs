@@ -69,8 +69,39 @@ impl Loader<'_> {
         }
     }
 
+    /// A label of a node that nodes had before the job, unless the ids of those were loaded. A merge could duplicate one of them.
+    fn unsearched_label(&mut self, item: ItemRef<'_>) -> Result<Option<String>, BatchError> {
+        let (existing, catalog) = (&self.options.existing, self.graph.read_latest().catalog());
+        if self.before < self.graph.horizon()
+            || item
+                .labels()
+                .any(|label| existing.iter().any(|space| space.label == *label))
+        {
+            return Ok(None);
+        }
+        for (name, label) in item
+            .labels()
+            .filter_map(|name| Some((name, catalog.label(name)?)))
+        {
+            let had_nodes = match self.had_nodes.get(&label) {
+                Some(known) => *known,
+                None => self.graph.read_at(self.before)?.count_nodes(Some(label))? > 0,
+            };
+            self.had_nodes.insert(label, had_nodes);
+            if had_nodes {
+                return Ok(Some(name.to_string()));
+            }
+        }
+        Ok(None)
+    }
+
     fn change_node(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
         match (item.mode(), self.node_to_change(item)?) {
+            (Mode::Merge, None) if let Some(label) = self.unsearched_label(item)? => {
+                Err(BatchError::Rejected(format!(
+                    "the graph had {label} nodes before this job, and their ids are not known; say which property has them, as in --existing {label}.id"
+                )))
+            }
             (Mode::Create, _) | (Mode::Merge | Mode::Put, None) => {
                 let node = batch.create_node(item.labels(), item.properties())?;
                 self.report.nodes_created += 1;

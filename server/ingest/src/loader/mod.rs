@@ -35,6 +35,9 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_engine::Engine;
+use retrograph_engine::plan::Access;
+use retrograph_engine::{Authorizer, Refusal, RequiredPrivileges};
+use retrograph_graph::GraphError;
 use retrograph_graph::bulk::BulkLoader;
 use retrograph_graph::commit::{CommitInfo, Committed, JobStep};
 use retrograph_graph::ids::{RelationshipId, SystemTime, Version};
@@ -78,6 +81,8 @@ pub struct LoadOptions {
     pub restart: bool,
     /// Who loads.
     pub actor: Arc<str>,
+    /// Is asked before each commit whether they still may.
+    pub authorizer: Option<Arc<dyn Authorizer>>,
     /// Where the data comes from, as recorded with each commit; the source's description if none.
     pub source: Option<Arc<str>>,
     /// How many events one commit takes.
@@ -106,6 +111,7 @@ impl LoadOptions {
             origin: None,
             restart: false,
             actor: actor.into(),
+            authorizer: None,
             source: None,
             batch_events: 100_000,
             history: false,
@@ -213,6 +219,8 @@ pub fn load(
         defers: source.refers_ahead() && !options.history,
         bulk: None,
         was_large: false,
+        before: Version(0),
+        had_nodes: HashMap::new(),
         begun: None,
         untold: VecDeque::new(),
         ahead: Ahead::default(),
@@ -225,6 +233,7 @@ pub fn load(
         job.steps.clear();
     }
     let first_version = job.steps.first().map(|step| step.version);
+    loader.before = first_version.map_or(graph.latest(), |first| Version(first.0 - 1));
     for space in &options.existing {
         let found = preload(graph, space, first_version, &mut loader.ids)?;
         // A job that has begun goes on, whatever has become of the nodes.
@@ -258,6 +267,9 @@ struct Loader<'a> {
     ids: KnownNodes,
     /// How many nodes there were for each of the existing spaces.
     existing_found: Vec<u64>,
+    /// The last version before the job, and for some labels whether it had such nodes.
+    before: Version,
+    had_nodes: HashMap<retrograph_graph::ids::LabelId, bool>,
     /// Relationships that later events may name.
     relationships: HashMap<ExternalId, RelationshipId>,
     /// Of the events consumed.
@@ -582,6 +594,14 @@ impl Loader<'_> {
         time: Option<SystemTime>,
         watermark: Watermark,
     ) -> Result<CommitInfo, CommitError> {
+        if let Some(authorizer) = &self.options.authorizer {
+            authorizer
+                .authorize(&RequiredPrivileges::only(Access::Write))
+                .map_err(|refusal| match refusal {
+                    Refusal::Undecided(reason) => GraphError::NotCaughtUp { reason },
+                    refusal => GraphError::Denied(refusal.to_string().into()),
+                })?;
+        }
         let now = self.graph.leadership();
         if now.is_some() && now != self.leadership {
             return Err(CommitError::NotLeading);

@@ -435,9 +435,10 @@ impl Worker {
         // Only who leads the graph can put a statement into its ledger at once.
         // A private query is charged and stated there, too.
         let is_private = matches!(command, Command::Run { run, .. } if retrograph_cypher::is_private(&run.query));
-        let wants_receipt = is_private || extra::wanted(extra) == Wanted::Receipt;
+        let is_projecting = matches!(command, Command::Run { run, .. } if crate::cluster::uses_projections(&run.query));
+        let is_for_leader = is_private || is_projecting || extra::wanted(extra) == Wanted::Receipt;
         let database = &self.shared.database;
-        let is_stated = wants_receipt || database.requires_receipts(None);
+        let is_stated = is_for_leader || database.requires_receipts(None);
         if is_reading && !is_stated && !database.has_moved_graphs() {
             return Ok(None);
         }
@@ -445,7 +446,7 @@ impl Worker {
         let identity = caller.acting_as(extra.impersonated.as_deref())?;
         let found = self.targets.locate(extra.database.as_deref(), &identity)?;
         if let Found::Here(target) = &found {
-            let is_stated = wants_receipt || database.requires_receipts(Some(&target.graph));
+            let is_stated = is_for_leader || database.requires_receipts(Some(&target.graph));
             if (is_reading || target.is_past()) && !is_stated {
                 return Ok(None);
             }

@@ -91,6 +91,12 @@ impl Receive for Cluster {
                 cluster.give_up(&cluster.graph(name)?, reason)?;
                 return Ok(bytes::Bytes::new());
             }
+            if topic == topic::STATED {
+                let (instant, name) = question.split_once(' ').ok_or("no graph")?;
+                let instant = SystemTime(instant.parse().map_err(|_| "no instant")?);
+                let count = cluster.database.count_stated_before(name, instant);
+                return Ok(count.map_err(|error| chain(&error))?.to_string().into());
+            }
             if topic == topic::RECOVER_GRAPH {
                 return cluster
                     .recover_own_graph(question)

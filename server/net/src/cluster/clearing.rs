@@ -9,10 +9,10 @@ use retrograph_identity::STALE_USERS;
 
 use futures_util::future::join_all;
 use retrograph_raft::Peer;
-use retrograph_server::{Database, MemberInfo};
+use retrograph_server::{Database, MemberInfo, Use};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{Cluster, topic};
+use super::{Cluster, REMOVED, topic};
 
 /// How soon what was written is cleared without a client asking for it.
 const PERIOD: Duration = Duration::from_millis(100);
@@ -31,26 +31,25 @@ impl Cluster {
         self.with_majority(|| database.clear(graph).map_err(|_| STALE_USERS.to_owned()))
     }
 
-    /// Catches up with `system` if the [lease](Database::RULES_LEASE) has run out, before a user reads the latest version.
-    pub(crate) fn renew_rules_lease(&self) -> Result<(), String> {
-        let database = &self.database;
-        if database.has_rules_lease() || database.trusts_stale_users() {
-            return Ok(());
-        }
-        let renewed = self.with_majority(|| {
-            database
-                .clear(database.system_graph())
-                .map_err(|_| STALE_USERS.to_owned())
-        });
-        // A graph on a few members may have a majority while `system` has none. It is then read as the past is.
-        renewed.or_else(|reason| database.has_moved_graphs().then_some(()).ok_or(reason))
+    /// Catches up with `system` if the [lease](Database::RULES_LEASE) has run out.
+    pub(crate) fn confirm_rules(&self, usage: Use) -> Result<(), String> {
+        self.database
+            .confirm_rules(usage)
+            .map_err(|_| match self.database.is_removed() {
+                true => REMOVED.to_owned(),
+                false => STALE_USERS.to_owned(),
+            })
     }
 
     /// Has all other members catch up with `system`. If one does not, its lease is waited out.
     pub(super) fn spread_rules(&self) {
         let end = Instant::now() + Database::RULES_LEASE;
-        let members = self.database.members().unwrap_or_default().into_iter();
-        let others = members.filter(|member| member.id != self.member);
+        let Ok(members) = self.database.members() else {
+            return std::thread::sleep(Database::RULES_LEASE);
+        };
+        let others = members
+            .into_iter()
+            .filter(|member| member.id != self.member);
         let ask = |member: MemberInfo| async move {
             let peer = Peer {
                 member: member.id,

@@ -93,6 +93,14 @@ struct Balancer {
     ready: BTreeMap<MemberId, Instant>,
 }
 
+/// Whether a statement may use a projection of `gds`. A projection is in the memory of one member, so all such statements go
+/// to the same one. A match within a string costs only the forwarding.
+pub(crate) fn uses_projections(text: &str) -> bool {
+    text.as_bytes()
+        .windows(4)
+        .any(|window| window.eq_ignore_ascii_case(b"gds."))
+}
+
 impl Cluster {
     /// Has this member take part in spreading the leaders of graphs.
     pub fn balance_leaders(&self) {
@@ -118,6 +126,7 @@ impl Cluster {
             && !is_stopping
             && !has_older_member()
             && !self.has_wrong_clock.load(Ordering::Relaxed)
+            && !self.database.is_out_of_touch()
             && !is_drained()
     }
 
@@ -135,7 +144,17 @@ impl Cluster {
                     .map(|group| (GroupId(*group), *member)),
             );
             is_recalled_by_nobody |= leader == Some(*member) && !heard.status.accepts_delegations;
+            others
+                .in_touch
+                .extend((!heard.status.is_out_of_touch).then_some(*member));
+            others.is_unheard_by_leader |=
+                heard.status.leads && heard.status.silent.contains(&self.member.0);
         }
+        others.all_await_leases = self
+            .heard
+            .lock()
+            .values()
+            .all(|heard| heard.status.awaits_leases);
         others.absent.clone_from(&self.silent.lock());
         self.database.note_others(others);
         if leader == Some(self.member) || is_recalled_by_nobody || !self.accepts_delegations() {
@@ -183,12 +202,13 @@ impl Cluster {
         self.wait(ELECTION_TIME, &peer, answer).map(drop)
     }
 
-    /// Has the leader of the cluster lead a graph if a statement on it may change `system`. Returns whether the graph has another
+    /// Has the leader of the cluster lead a graph if a statement on it may change `system` or uses projections. Returns whether the graph has another
     /// leader now. If it cannot be recalled, the statement fails with its own error. On a thread that may wait.
     pub(crate) fn recall_for(&self, graph: &Arc<Graph>, text: &str) -> bool {
         let database = &self.database;
         let changes_catalog = || {
             retrograph_cypher::is_private(text)
+                || uses_projections(text)
                 || !commits_once(text) && database.engine().changes_catalog(graph, text)
         };
         let located = Located::Here(Arc::clone(graph));

@@ -43,6 +43,17 @@ impl Cluster {
         Ok(up)
     }
 
+    /// The imports that the other members run now, and whether each is cancelled. On a thread that may wait.
+    pub(crate) fn imports_elsewhere(&self) -> Result<BTreeMap<String, bool>, String> {
+        self.probe()?;
+        let heard = self.heard.lock();
+        Ok(heard
+            .values()
+            .filter(|heard| heard.is_up)
+            .flat_map(|heard| heard.status.imports.clone())
+            .collect())
+    }
+
     /// The voters of each graph, as this member or one that is up knows them.
     pub(crate) fn voters(&self) -> BTreeMap<Arc<str>, Members> {
         let mut voters = self.database.voters_by_graph();

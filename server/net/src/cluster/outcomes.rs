@@ -105,7 +105,10 @@ impl Outcome {
                 ErrorCode::Unavailable,
                 format!("{reason}; nothing was committed"),
             ),
-            Self::Unknown => Failure::new(ErrorCode::CommitOutcomeUnknown, reason),
+            Self::Unknown => Failure::new(
+                ErrorCode::CommitOutcomeUnknown,
+                format!("{reason}; whether the statement took effect is not known"),
+            ),
         }
     }
 }

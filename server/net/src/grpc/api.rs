@@ -253,3 +253,14 @@ impl Api {
 fn start(work: Box<dyn FnOnce() + Send>) {
     spawn_blocking(work);
 }
+
+impl Api {
+    /// The imports that run here, by their ids, and whether each is cancelled.
+    pub fn running_imports(&self) -> std::collections::BTreeMap<String, bool> {
+        self.imports
+            .lock()
+            .iter()
+            .map(|(id, (_, cancel))| (id.clone(), cancel.is_cancelled()))
+            .collect()
+    }
+}

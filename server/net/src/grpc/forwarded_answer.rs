@@ -26,9 +26,9 @@ pub async fn beginning<T>(
     reason_of(call.hear(answer, || call.is_replaced()).await)
 }
 
-/// The rest of an answer that has begun. Where a commit is at stake, it ends with what became of that if it breaks off.
+/// The rest of an answer that has begun. If it breaks off, it ends with what became of the statement.
 pub fn rest(call: Forwarded, body: Incoming) -> Body {
-    if !matches!(call.at_stake, AtStake::Statement(..)) {
+    if matches!(call.at_stake, AtStake::Commit(_)) {
         return Body::new(body);
     }
     let frames = stream::unfold(Some((call, body)), |state| async {

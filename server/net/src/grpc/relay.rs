@@ -276,6 +276,8 @@ enum Method {
     Schema,
     /// What is about one job.
     Job,
+    /// The list of jobs, of one graph or of all.
+    Jobs,
     /// What is about graphs and users.
     Other,
 }
@@ -295,6 +297,7 @@ impl Method {
             ("Time", _) => Self::Time,
             ("Schema", _) => Self::Schema,
             ("Jobs", "GetJob" | "FollowJob" | "CancelJob") => Self::Job,
+            ("Jobs", "ListJobs") => Self::Jobs,
             _ => Self::Other,
         })
     }
@@ -369,6 +372,14 @@ impl Method {
                 _ => return None,
             },
             Self::Time | Self::Schema => AboutGraph::decode(message).ok()?.graph,
+            Self::Jobs => {
+                let graph = v1::ListJobsRequest::decode(message).ok()?.graph;
+                if graph.is_empty() {
+                    "system".to_owned()
+                } else {
+                    graph
+                }
+            }
             Self::Job => {
                 let id = AboutId::decode(message).ok()?.id;
                 jobs::parts(&id)
@@ -404,7 +415,9 @@ impl Method {
             })
         };
         match self {
-            Self::Run => BareRun::decode(message).is_ok_and(|it| may_write(it.options)),
+            Self::Run => BareRun::decode(message).is_ok_and(|it| {
+                may_write(it.options) || crate::cluster::uses_projections(&it.query)
+            }),
             Self::Begin => v1::BeginRequest::decode(message).is_ok_and(|it| may_write(it.options)),
             // The past is the same everywhere, but only the leader can state an answer at once.
             Self::Time => database.requires_receipts(None),

@@ -136,6 +136,11 @@ struct Connection {
 const OPEN_TO_ALL: &str = <HealthServer<HealthService> as NamedService>::NAME;
 
 impl Service {
+    /// The imports that run here, by their ids, and whether each is cancelled.
+    pub(crate) fn running_imports(&self) -> std::collections::BTreeMap<String, bool> {
+        self.api.running_imports()
+    }
+
     /// The services on the graphs of a server.
     pub(crate) fn new(shared: Arc<Shared>, options: Options) -> Self {
         let bytes_max = options.message_bytes_max;
@@ -371,6 +376,8 @@ impl Connection {
             match self.admitted_caller(request.headers(), needs).await {
                 Err(status) => return status.into_http(),
                 Ok(caller) => {
+                    // The answer to a forwarded call may take longer than a connection may be unused.
+                    self.is_used.store(true, Ordering::Relaxed);
                     if let (Some(cluster), false) =
                         (&self.service.shared.cluster, self.is_of_member)
                     {

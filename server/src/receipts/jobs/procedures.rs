@@ -172,6 +172,7 @@ fn verify(database: &Arc<Database>) -> Procedure {
             ("remark", Type::String),
         ],
         Box::new(|database, context, arguments, sink| {
+            crate::receipts::procedures::may_audit(context, "graph.verify")?;
             let (graph, job) = (
                 context.read.graph_for("a verification")?,
                 text(arguments, 0),

@@ -9,7 +9,7 @@ use retrograph_heads::TreeHead;
 use retrograph_keys::durable;
 use retrograph_server::{GraphInfo, RESTORING_FOLDER, ledger_name, recorded_signing_keys};
 
-use super::plan::Plan;
+use super::plan::{Plan, Target};
 use super::replay::Replay;
 use super::workshop::Workshop;
 use super::{Point, Restored};
@@ -49,14 +49,20 @@ impl Repository {
             job,
             |mut workshop| {
                 let mut keys = String::new();
-                let restored = assemble(&mut workshop, &plan, point, is_partial, |replay| {
-                    if replay.name == SYSTEM {
-                        let recorded = recorded_signing_keys(&replay.graph)
-                            .map_err(BackupError::graph(SYSTEM))?;
-                        keys = recorded.iter().map(|key| format!("{key}\n")).collect();
-                    }
-                    Ok(())
-                })?;
+                let restored = assemble(
+                    &mut workshop,
+                    &plan,
+                    point,
+                    Purpose::Serve { is_partial },
+                    |replay| {
+                        if replay.name == SYSTEM {
+                            let recorded = recorded_signing_keys(&replay.graph)
+                                .map_err(BackupError::graph(SYSTEM))?;
+                            keys = recorded.iter().map(|key| format!("{key}\n")).collect();
+                        }
+                        Ok(())
+                    },
+                )?;
                 let assembly = workshop.assembly_path();
                 workshop.assembly.finish_to_serve()?;
                 let moved = durable::publish(&assembly.join(FORMER_KEYS_FILE), keys.as_bytes())
@@ -85,7 +91,7 @@ impl Repository {
             tempfile::tempdir_in(scratch).map_err(BackupError::file("write into", scratch))?;
         let mut is_matched = false;
         let restored = Workshop::run(self, &plan, folder.path(), job, |mut workshop| {
-            assemble(&mut workshop, &plan, point, true, |replay| {
+            assemble(&mut workshop, &plan, point, Purpose::Trial, |replay| {
                 replay
                     .graph
                     .verify()
@@ -108,12 +114,21 @@ impl Repository {
     }
 }
 
+/// Why everything is restored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// To be served. With `is_partial`, graphs that have no backup are left out.
+    Serve { is_partial: bool },
+    /// To check all that the repository has.
+    Trial,
+}
+
 /// Brings `system` and the graphs that it lists to a point, and shows each to `inspect`.
 fn assemble(
     workshop: &mut Workshop<'_>,
     plan: &Plan,
     point: &Point,
-    is_partial: bool,
+    purpose: Purpose,
     mut inspect: impl FnMut(&Replay<'_>) -> Result<()>,
 ) -> Result<Restored> {
     let target = plan.target(point.as_of.map(AsOf::Time));
@@ -124,6 +139,11 @@ fn assemble(
     let mut replays = vec![workshop.load(system, SYSTEM, target)?];
     workshop.replay(&mut replays)?;
     replays[0].check_reached()?;
+    // Data that is newer than the users and policies could be read by those who had lost their right before it was written.
+    let target = match (target, purpose) {
+        (Target::Latest, Purpose::Serve { .. }) => Target::Until(replays[0].state().through.0),
+        _ => target,
+    };
 
     let (mut restored, mut graphs) = (Restored::default(), Vec::new());
     for info in GraphInfo::all_at(&replays[0].graph, replays[0].graph.latest())? {
@@ -136,7 +156,7 @@ fn assemble(
             None => restored.missing.push(info.name.to_string()),
         }
     }
-    if !restored.missing.is_empty() && !is_partial {
+    if !restored.missing.is_empty() && purpose == (Purpose::Serve { is_partial: false }) {
         return Err(BackupError::Incomplete(restored.missing));
     }
     let mut batches = graphs.chunks(BATCH);

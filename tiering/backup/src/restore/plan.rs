@@ -15,6 +15,8 @@ pub(super) enum Target {
     Backup,
     /// At the end of the archive.
     Latest,
+    /// At the end of the archive, but not after an instant.
+    Until(crate::name::Time),
     /// At a moment.
     Moment(AsOf),
 }
@@ -23,7 +25,7 @@ impl Target {
     /// Whether a snapshot has no commit after the target.
     pub(super) fn admits(self, snapshot: &Snapshot) -> bool {
         match self {
-            Self::Backup | Self::Latest => true,
+            Self::Backup | Self::Latest | Self::Until(_) => true,
             Self::Moment(AsOf::Time(time)) => snapshot.time <= time.0,
             Self::Moment(AsOf::Version(version)) => snapshot.version <= version.0,
         }
@@ -32,7 +34,7 @@ impl Target {
     /// Whether a snapshot has every commit up to the target.
     pub(super) fn is_within(self, snapshot: &Snapshot) -> bool {
         match self {
-            Self::Backup | Self::Latest => false,
+            Self::Backup | Self::Latest | Self::Until(_) => false,
             Self::Moment(AsOf::Time(time)) => snapshot.through.max(snapshot.time) >= time.0,
             Self::Moment(AsOf::Version(version)) => snapshot.version >= version.0,
         }

@@ -96,6 +96,7 @@ impl<'a> Replay<'a> {
                 self.is_over = true;
                 self.through = match self.target {
                     Target::Moment(AsOf::Time(time)) => time.0,
+                    Target::Until(time) => self.through.max(time),
                     _ => self.graph.applied().time.0,
                 };
                 return Ok(());
@@ -129,8 +130,12 @@ impl<'a> Replay<'a> {
 
     fn is_past_target(&self, index: u64, payload: &[u8], record: &Record) -> bool {
         // An entry that cannot be read is refused when it is applied.
-        let (Target::Moment(moment), Ok((_, entry))) = (self.target, Entry::decode(index, payload))
-        else {
+        let moment = match self.target {
+            Target::Moment(moment) => Some(moment),
+            Target::Until(time) => Some(AsOf::Time(SystemTime(time))),
+            Target::Backup | Target::Latest => None,
+        };
+        let (Some(moment), Ok((_, entry))) = (moment, Entry::decode(index, payload)) else {
             return false;
         };
         match (entry, moment) {
@@ -154,6 +159,7 @@ impl<'a> Replay<'a> {
     pub(super) fn state(&self) -> RestoredGraph {
         let through = match self.target {
             Target::Moment(AsOf::Time(time)) => self.through.min(time.0),
+            Target::Until(time) => self.through.min(time).max(self.graph.applied().time.0),
             _ => self.through,
         };
         RestoredGraph {
@@ -167,6 +173,7 @@ impl<'a> Replay<'a> {
     pub(super) fn check_reached(&self) -> Result<()> {
         let is_reached = match self.target {
             Target::Backup | Target::Latest => self.doubt.is_none(),
+            Target::Until(time) => self.doubt.is_none() || self.through >= time,
             Target::Moment(AsOf::Time(time)) => self.through >= time.0,
             Target::Moment(AsOf::Version(version)) => self.graph.latest() >= version,
         };

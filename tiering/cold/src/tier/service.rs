@@ -264,8 +264,7 @@ impl Drop for Service {
         self.is_stopped.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
-            // A panic of the thread has been reported already.
-            let _ = thread.join();
+            background::join_or_leave([thread]);
         }
     }
 }

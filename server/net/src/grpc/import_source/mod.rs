@@ -89,6 +89,9 @@ impl<'r> ImportedSource<'r> {
     fn receive(&mut self) -> Result<v1::ImportBatch, SourceError> {
         let since = Instant::now();
         loop {
+            self.responses
+                .check()
+                .map_err(|status| lost(status.message()))?;
             // What it has begun to read is kept.
             let message = async { tokio::time::timeout(LOOK, self.requests.message()).await };
             match self.runtime.block_on(message) {
@@ -100,10 +103,7 @@ impl<'r> ImportedSource<'r> {
                 }
                 Ok(Ok(None)) => return Err(lost("ended before its last change")),
                 Ok(Err(status)) => return Err(lost(status.message())),
-                Err(_) => {
-                    let checked = self.responses.check();
-                    checked.map_err(|status| lost(status.message()))?;
-                }
+                Err(_) => {}
             }
             if since.elapsed() > self.responses.stall() {
                 return Err(lost("has sent nothing for too long"));

@@ -95,7 +95,7 @@ struct Teller<'r> {
 impl Teller<'_> {
     fn tell(&self, part: Part) -> Result<(), Status> {
         let told = self.responses.send(response(part));
-        if told.is_err() {
+        if told.is_err() || self.responses.cancel().is_cancelled() {
             self.is_cancelled.store(true, Ordering::Relaxed);
         }
         told
@@ -281,7 +281,9 @@ impl Api {
                 .collect(),
             is_cancelled: &is_cancelled,
         };
+        let authorizer = options.authorizer.clone();
         let mut options = options_of(sent, job)?;
+        options.authorizer = authorizer;
         options.actor = actor;
         let mut cluster = self.shared.cluster.iter();
         options.in_bulk = cluster.all(|cluster| cluster.can_apply(BULK_LEVEL));

@@ -30,8 +30,8 @@ const LAST_COMMIT: &str = "CALL graph.commits(null, null, 1) YIELD version RETUR
 
 /// Some jobs, with what the first commit of each says.
 const IMPORTS: &str = "\
-    UNWIND $jobs AS job CALL graph.commits(job.first, job.first) YIELD source, actor, time \
-    RETURN job.name, source, actor, time, job.steps, job.last";
+    UNWIND $jobs AS job CALL graph.commits(job.first, job.first) YIELD source, actor, actorName, time \
+    RETURN job.name, source, coalesce(actorName, actor), time, job.steps, job.last";
 
 /// The jobs that state their steps in the ledger, of one kind.
 const STATED: &str = "\
@@ -194,11 +194,19 @@ impl Api {
         let jobs =
             jobs_up_to(&target.graph, last).map_err(|error| status::of_query(&error.into(), ""))?;
         let rows = self.rows(&target, &options, IMPORTS, &given([("jobs", jobs)]))?;
-        let running = self.imports.lock();
+        let mut running = self.running_imports();
+        if let Some(cluster) = self
+            .shared
+            .cluster
+            .as_ref()
+            .filter(|_| !target.graph.is_leading())
+        {
+            running.extend(cluster.imports_elsewhere().map_err(Status::unavailable)?);
+        }
         let state = |id: &String| match running.get(id) {
             None => JobState::AtRest,
-            Some((_, cancel)) if cancel.is_cancelled() => JobState::Ending,
-            Some(_) => JobState::Running,
+            Some(true) => JobState::Ending,
+            Some(false) => JobState::Running,
         };
         let job = |row: Vec<Output>| v1::Job {
             job_id: format!("import:{graph}:{}", text(&row, 0)),
