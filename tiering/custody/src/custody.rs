@@ -27,7 +27,7 @@ pub struct Custody {
     /// Held while holds or erasures change, because a hold is written to two logs.
     pub(crate) changing: Mutex<()>,
     /// Held while the backup of the keyring is written, so that an older one is never written after a newer one.
-    pub(crate) backing_up: Mutex<()>,
+    pub(crate) backing_up: Mutex<keyring::Probes>,
 }
 
 impl Custody {

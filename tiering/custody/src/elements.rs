@@ -94,7 +94,8 @@ pub(crate) fn find(
     if found.elements.is_empty() {
         return Err(refused(
             "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones. \
-             An erased subject is not found by a personal value; see `retrograph erasure list`",
+             An erased subject is not found by a personal value; see `retrograph erasure list`. \
+             An element that retention has removed cannot be found, and older backups keep its values",
         ));
     }
     Ok((found.elements.len() <= limit).then_some(found.elements))

@@ -24,6 +24,47 @@ pub(crate) struct Call<'a, 'c> {
 }
 
 impl Call<'_, '_> {
+    /// Those of some records that the caller audits, each with whether a policy may hide elements of its graph from them. The
+    /// records have a `group`, a `graph` and `isListed`. Those of a dropped graph are for the auditors of its last tenant,
+    /// because its name may have gone to another one.
+    pub(crate) fn audited(
+        &self,
+        records: Vec<retrograph_server::Record>,
+    ) -> Result<Vec<(retrograph_server::Record, bool)>, QueryError> {
+        let caller = self.context.caller;
+        let Some(authorizer) = &caller.authorizer else {
+            return Ok(records.into_iter().map(|record| (record, false)).collect());
+        };
+        let user = (&**authorizer as &dyn std::any::Any)
+            .downcast_ref::<retrograph_identity::UserAuthorizer>();
+        let own = user
+            .map(retrograph_identity::UserAuthorizer::principal)
+            .transpose()?
+            .map(|it| it.tenant);
+        let tenants = self.database.last_tenants().map_err(failed)?;
+        let with_policies = self.database.records()?.run(
+            "MATCH (p:FormerPolicy) RETURN DISTINCT {group: p.group}",
+            [],
+        )?;
+        let seen = |record: retrograph_server::Record| {
+            let (name, group) = (record.text("graph"), record.value("group"));
+            if record.value("isListed") == Value::Bool(true) {
+                let is_audited =
+                    !caller.is_confined || authorizer.may_see(&name) && caller.audits(&name);
+                return is_audited.then(|| (record, authorizer.is_restricted_on(&name)));
+            }
+            let last = tenants
+                .get(&record.count("group"))
+                .map(|it| it.as_deref().unwrap_or(retrograph_identity::DEFAULT_TENANT));
+            let had_policies = with_policies
+                .iter()
+                .any(|it| it.value("group") == group || it.value("group").is_null());
+            (!caller.is_confined || last.is_some() && last == own.as_deref())
+                .then_some((record, caller.is_confined && had_policies))
+        };
+        Ok(records.into_iter().filter_map(seen).collect())
+    }
+
     /// A commit of the caller.
     pub fn by(&self, activity: String) -> CommitInfo {
         let caller = self.context.caller;

@@ -73,9 +73,6 @@ fn counts(database: &retrograph_server::Database) -> [u64; 5] {
 impl Drop for Service {
     fn drop(&mut self) {
         drop(self.stop.take());
-        if let Some(thread) = self.thread.take() {
-            // It has nothing to say but that it panicked, which it has said already.
-            let _ = thread.join();
-        }
+        background::join_or_leave(self.thread.take());
     }
 }

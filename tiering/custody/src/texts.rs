@@ -92,10 +92,21 @@ fn retain(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             .graph,
     );
     // An original that still exists has a retention of its own.
-    let others = database.graphs().map_err(failed)?.into_iter();
-    let existing = Vec::from_iter(
-        others.filter_map(|other| Some(database.graph(&other.name).ok()?.identity()?.graph)),
-    );
+    let mut existing = Vec::new();
+    for other in database.graphs().map_err(failed)? {
+        match database.graph(&other.name) {
+            Ok(other) => existing.extend(other.identity().map(|identity| identity.graph)),
+            Err(error)
+                if database
+                    .common_version([&info.name, &other.name])
+                    .map_err(failed)?
+                    .is_some() =>
+            {
+                return Err(failed(error));
+            }
+            Err(_) => {}
+        }
+    }
     let inherited = inherited(&graph)
         .into_iter()
         .filter(|id| !existing.contains(id));

@@ -1,25 +1,31 @@
 //! Erasure, which destroys the keys of some elements.
 //!
 //! ```text
-//! (:Erasure {id, graph, group, family, elements, keys, sealed, plain, textDomain, reason, requestedBy, requested,
+//! (:Erasure {id, graph, group, family, elements, keys, sealed, plain, unreached, textDomain, reason, requestedBy, requested,
 //!            state, epoch, erased, finalized, members, backup, writtenOff, earlierBackups})
 //! ```
 //!
 //! An erasure is `deferred` while a hold covers it. It is `erased` once `system` orders its keys destroyed, from when on no
 //! member reads the values. It is `final` once no member and no backup of the keyring has these keys.
+//!
+//! The state `partial` is not stored. It is shown in place of the last two if something [remains] that gives a value back.
 
 mod procedures;
+mod reach;
 mod record;
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
 use retrograph_engine::QueryError;
+use retrograph_engine::output::element_of;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 use retrograph_keyring::KeyRange;
 use retrograph_server::{Database, Record, Records};
 
 pub(crate) use self::procedures::procedures;
+use self::reach::{Reach, has_plain_versions};
 pub use self::record::RECORD_TITLE;
 use crate::custody::{has_records, own};
 use crate::keyring::{self, Settled};
@@ -29,6 +35,73 @@ use crate::{holds, texts};
 /// A domain of keys, which `system` stores as a signed number.
 fn domain(erasure: &Record, field: &str) -> Option<u64> {
     erasure.optional_int(field).map(i64::cast_unsigned)
+}
+
+/// What can give a value back although the keys of an erasure are destroyed.
+fn remains(erasure: &Record) -> BTreeSet<String> {
+    let plain = erasure.texts("plain");
+    let both = erasure
+        .texts("sealed")
+        .into_iter()
+        .filter(|name| plain.contains(name));
+    let unreached = erasure
+        .texts("unreached")
+        .into_iter()
+        .map(|it| it.to_string());
+    both.map(|name| has_plain_versions(&name))
+        .chain(unreached)
+        .collect()
+}
+
+/// The state of an erasure as it is shown and signed.
+fn state(erasure: &Record) -> Arc<str> {
+    match erasure.text("state") {
+        state if &*state != "deferred" && !remains(erasure).is_empty() => "partial".into(),
+        state => state,
+    }
+}
+
+/// What the elements of a deferred erasure have now, added to what they had when it was requested. They may have got new keys
+/// in a fork meanwhile. Returns the fields that change.
+fn reached_now(database: &Database, erasure: &Record) -> Result<Value, QueryError> {
+    let listed = database.graphs().map_err(failed)?.into_iter();
+    let Some(info) = listed
+        .into_iter()
+        .find(|info| int(info.group) == erasure.value("group"))
+    else {
+        return Ok(Value::map::<&str>([]));
+    };
+    let graph = database.current_graph(&info.name).map_err(failed)?;
+    let elements = erasure
+        .texts("elements")
+        .iter()
+        .filter_map(|id| element_of(id))
+        .collect();
+    let mut reach = Reach::of(database, (&info, &graph), &elements, &|| Ok(()))?;
+    reach.keys.extend(keys_of(erasure)?);
+    reach.sealed.extend(erasure.texts("sealed"));
+    reach.plain.extend(erasure.texts("plain"));
+    Ok(Value::map([
+        (
+            "keys",
+            Value::Bytes(KeyRange::encode_all(&reach.keys).into()),
+        ),
+        ("sealed", list_of(reach.sealed)),
+        ("plain", list_of(reach.plain)),
+        ("unreached", list_of(reach.unreached)),
+    ]))
+}
+
+fn keys_of(erasure: &Record) -> Result<Vec<KeyRange>, QueryError> {
+    let keys = erasure
+        .bytes("keys")
+        .and_then(|keys| KeyRange::decode_all(&keys));
+    keys.ok_or_else(|| {
+        refused(format!(
+            "the keys of erasure {} cannot be read",
+            erasure.text("id")
+        ))
+    })
 }
 
 /// What an erasure has to wait for.
@@ -64,15 +137,7 @@ fn carry_out(
     if !obstacles(records, erasure)?.is_empty() {
         return Ok(false);
     }
-    let keys = erasure
-        .bytes("keys")
-        .and_then(|keys| KeyRange::decode_all(&keys));
-    let mut ranges = keys.ok_or_else(|| {
-        refused(format!(
-            "the keys of erasure {} cannot be read",
-            erasure.text("id")
-        ))
-    })?;
+    let mut ranges = keys_of(erasure)?;
     let keyring = database.keyring().current().map_err(failed)?;
     let generation = domain(erasure, "family").and_then(|family| keyring.first_key(family));
     ranges.extend(generation.map(|name| KeyRange {
@@ -104,10 +169,17 @@ pub(crate) fn carry_out_deferred(database: &Database) -> Result<(), QueryError> 
     let text = "MATCH (e:Erasure {state: 'deferred'}) RETURN properties(e) ORDER BY e.requested";
     let mut is_any = false;
     for erasure in database.records()?.run(text, [])? {
+        if !obstacles(&database.records()?, &erasure)?.is_empty() {
+            continue;
+        }
+        let fields = reached_now(database, &erasure)?;
         let by = own(format!("carry out erasure {}", erasure.text("id")));
-        is_any |= database
-            .change_records(&by, |records| carry_out(database, records, &erasure))?
-            .0;
+        let (is_erased, _) = database.change_records(&by, |records| {
+            let text = "MATCH (e:Erasure {id: $id, state: 'deferred'}) SET e += $fields RETURN properties(e)";
+            let updated = records.run(text, [("id", erasure.value("id")), ("fields", fields.clone())])?;
+            updated.first().map_or(Ok(false), |erasure| carry_out(database, records, erasure))
+        })?;
+        is_any |= is_erased;
     }
     if is_any {
         database.spread_rules();

@@ -1,20 +1,18 @@
 //! The procedures `erasure.*`.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::chain;
-use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::{Map, Value};
-use retrograph_graph::{Graph, GraphError};
 use retrograph_identity::Rows;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, GraphInfo, Record, generation_domain, subject_key, text_domain};
+use retrograph_server::{Database, Record, generation_domain, text_domain};
 
-use super::{carry_out, obstacles, record};
+use super::reach::Reach;
+use super::{carry_out, obstacles, record, remains, state};
 use crate::procedure::{Call, Declared, failed, int, list_of, new_id, now, refused, texts_type};
 use crate::{elements, holds, keyring, texts};
 
@@ -58,7 +56,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
         Declared {
             name: "erasure.list",
             needs: Needs::LOGIN,
-            description: "The erasures, the latest first. Each is `deferred` by a hold, `erased`, or `final`.",
+            description: "The erasures, the latest first. Each is `deferred` by a hold, `erased`, `final`, or `partial` if a value stays readable somewhere.",
             parameters: Vec::new(),
             required: 0,
             results: columns(),
@@ -87,24 +85,14 @@ fn visible(call: &Call<'_, '_>, id: Value) -> Result<Vec<Record>, QueryError> {
     call.database.refresh_users(None);
     let text = "MATCH (e:Erasure) WHERE $id IS NULL OR e.id = $id OPTIONAL MATCH (g:Graph {group: e.group}) \
                 RETURN e {.*, graph: coalesce(g.name, e.graph), isListed: g IS NOT NULL} ORDER BY e.requested DESC";
-    let (mut all, caller) = (
-        call.database.records()?.run(text, [("id", id)])?,
-        call.context.caller,
-    );
-    if let Some(authorizer) = &caller.authorizer {
-        all.retain(|erasure| {
-            let (name, is_listed) = (
-                erasure.text("graph"),
-                erasure.value("isListed") == Value::Bool(true),
-            );
-            // The record names elements and properties, which a policy may hide.
-            match is_listed {
-                true => authorizer.may_see(&name) && !authorizer.is_restricted_on(&name),
-                false => !caller.is_confined,
-            }
-        });
-    }
-    Ok(all)
+    let all = call.database.records()?.run(text, [("id", id)])?;
+    // The record names elements and properties, which a policy may hide.
+    Ok(call
+        .audited(all)?
+        .into_iter()
+        .filter(|(_, is_restricted)| !is_restricted)
+        .map(|(erasure, _)| erasure)
+        .collect())
 }
 
 /// What keeps an erasure from being final. `trouble` is what the last attempt has met.
@@ -113,13 +101,15 @@ fn waits_for(
     erasure: &Record,
     trouble: Option<String>,
 ) -> Result<Vec<String>, QueryError> {
-    Ok(match &*erasure.text("state") {
+    let mut all = match &*erasure.text("state") {
         "final" => Vec::new(),
         "erased" => vec![trouble.unwrap_or_else(|| {
             "a member or the backup of the keyring; see `retrograph keyring status`".to_owned()
         })],
         _ => obstacles(&database.records()?, erasure)?,
-    })
+    };
+    all.extend(remains(erasure));
+    Ok(all)
 }
 
 fn row(
@@ -127,7 +117,12 @@ fn row(
     erasure: &Record,
     trouble: Option<String>,
 ) -> Result<Vec<Value>, QueryError> {
-    let mut row = Vec::from(["id", "graph", "state"].map(|key| erasure.value(key)));
+    let state = state(erasure);
+    let mut row = vec![
+        erasure.value("id"),
+        erasure.value("graph"),
+        Value::String(Arc::clone(&state)),
+    ];
     row.extend([
         int(erasure.texts("elements").len() as u64),
         erasure.value("sealed"),
@@ -137,7 +132,12 @@ fn row(
         list_of(waits_for(database, erasure, trouble)?),
         erasure.value("requestedBy"),
     ]);
-    row.extend(["requested", "erased", "finalized"].map(|key| erasure.datetime(key)));
+    row.extend(["requested", "erased"].map(|key| erasure.datetime(key)));
+    row.push(if &*state == "final" {
+        erasure.datetime("finalized")
+    } else {
+        Value::Null
+    });
     Ok(row)
 }
 
@@ -158,85 +158,6 @@ fn signed_record(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         &erasure,
         &waits_for,
     )?)]])
-}
-
-/// What an erasure concerns.
-#[derive(Default)]
-struct Reach {
-    keys: Vec<KeyRange>,
-    /// The names of the properties that have sealed versions, and of those that have plain ones.
-    sealed: BTreeSet<Arc<str>>,
-    plain: BTreeSet<Arc<str>>,
-}
-
-impl Reach {
-    fn add(&mut self, graph: &Arc<Graph>, element: ElementId) -> Result<(), GraphError> {
-        let (subject, catalog) = (graph.subject(element)?, graph.read_latest().catalog());
-        self.keys.extend(
-            subject
-                .keys
-                .into_iter()
-                .map(|key| KeyRange::from(subject_key(key))),
-        );
-        self.sealed.extend(
-            subject
-                .sealed
-                .into_iter()
-                .filter_map(|key| catalog.key_name(key)),
-        );
-        self.plain.extend(
-            subject
-                .plain
-                .into_iter()
-                .filter_map(|key| catalog.key_name(key)),
-        );
-        Ok(())
-    }
-}
-
-/// The keys and properties of some elements, with the keys that the same elements have in the forks on this member.
-fn reach(
-    call: &Call<'_, '_>,
-    (info, graph): (&GraphInfo, &Arc<Graph>),
-    elements: &BTreeSet<ElementId>,
-) -> Result<Reach, QueryError> {
-    let (database, read, mut all) = (call.database, graph.read_latest(), Reach::default());
-    let mut forks = Vec::new();
-    for other in database
-        .graphs()
-        .map_err(failed)?
-        .into_iter()
-        .filter(|other| other.group != info.group)
-    {
-        if let Some(common) = database
-            .common_version([&info.name, &other.name])
-            .map_err(failed)?
-        {
-            forks.extend(database.graph(&other.name).ok().map(|fork| (fork, common)));
-        }
-    }
-    for &element in elements {
-        (call.context.check)(0)?;
-        all.add(graph, element)?;
-        for (fork, common) in &forks {
-            // After the fork, the two graphs give the same ids to different elements.
-            let is_shared = read.horizon() <= *common
-                && (read.last_change(element, *common)?.is_some() || exists(graph, element)?);
-            if is_shared {
-                all.add(fork, element)?;
-            }
-        }
-    }
-    Ok(all)
-}
-
-/// Whether an element is in the oldest version that is kept.
-fn exists(graph: &Arc<Graph>, element: ElementId) -> Result<bool, GraphError> {
-    let oldest = graph.read_at(graph.horizon())?;
-    match element {
-        ElementId::Node(id) => oldest.node_exists(id),
-        ElementId::Relationship(id) => oldest.relationship_exists(id),
-    }
 }
 
 fn is_set(options: &Map, name: &str) -> Result<bool, QueryError> {
@@ -277,7 +198,10 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
         mut keys,
         sealed,
         plain,
-    } = reach(call, (&info, &graph), &elements)?;
+        unreached,
+    } = Reach::of(call.database, (&info, &graph), &elements, &|| {
+        (call.context.check)(0).map(drop)
+    })?;
     if keys.is_empty() {
         return Err(refused(format!(
             "the elements have no sealed property, so nothing can be erased; declare properties with `REQUIRE … IS PERSONAL`, and write them again. Their plain properties are: {}",
@@ -303,6 +227,7 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
         ("keys", Value::Bytes(KeyRange::encode_all(&keys).into())),
         ("sealed", list_of(sealed)),
         ("plain", list_of(plain)),
+        ("unreached", list_of(unreached)),
         ("textDomain", text_domain.unwrap_or_default()),
         ("reason", reason),
         (

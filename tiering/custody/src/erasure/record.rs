@@ -13,11 +13,12 @@ use crate::procedure::failed;
 pub const RECORD_TITLE: &str = "retrograph erasure record 1";
 
 /// What every erasure leaves, beside the plain properties of its elements.
-const STAYS: [&str; 6] = [
+const STAYS: [&str; 7] = [
     "the elements themselves: their ids, labels, types, relationships and valid times",
     "the names of the erased properties, when each changed, whether it returned to an earlier value, and its length to within 16 bytes",
     "commit headers, the provenance that writers gave, and who ran each query that has a receipt",
     "values that were copied to plain properties, and the personal properties of elements that are not listed here",
+    "plain versions that retention has removed from the graph, in older backups and in the archive",
     "openings from before the graph had personal properties, and those of later queries that quote a value again",
     "copies outside the database, such as results, exports, openings that clients keep, log files and copies of the keyring; and the SHA-256 of each export that ran as a job",
 ];
@@ -30,7 +31,7 @@ pub(super) fn signed(
     let time = |key| erasure.time(key).map(|time| time.datetime().to_string());
     let texts = |key| Vec::from_iter(erasure.texts(key).iter().map(ToString::to_string));
     let (state, has_texts) = (
-        erasure.text("state"),
+        super::state(erasure),
         domain(erasure, "textDomain").is_some(),
     );
     let mut stays = Vec::from(STAYS);
@@ -47,12 +48,15 @@ pub(super) fn signed(
         "requestedBy": *erasure.text("requestedBy"),
         "requested": time("requested"),
         "erased": time("erased"),
-        "finalSince": time("finalized"),
+        "finalSince": time("finalized").filter(|_| &*state == "final"),
         "signed": MachineClock.now().datetime().to_string(),
         "elements": texts("elements"),
         "erases": {
             "properties": texts("sealed"),
-            "where": "every version, member, fork, cold file, archive and backup",
+            "where": match super::remains(erasure).is_empty() {
+                true => "every version, member, fork, cold file, archive and backup",
+                false => "the versions that are sealed with these keys; see `stays.copies`",
+            },
             "openings": match has_texts {
                 true => "all sealed openings of the graph up to the erasure",
                 false => "those that concerned these elements, many subjects or unknown ones",
@@ -65,7 +69,7 @@ pub(super) fn signed(
             "copiesWrittenOff": texts("writtenOff"),
             "earlierBackups": texts("earlierBackups"),
         },
-        "stays": { "plainProperties": texts("plain"), "other": stays },
+        "stays": { "plainProperties": texts("plain"), "copies": super::remains(erasure), "other": stays },
     });
     // A note has no control characters, and JSON leaves this one as it is.
     let text = format!("{RECORD_TITLE}\n{record:#}\n").replace('\u{7f}', "\\u007f");

@@ -98,17 +98,27 @@ pub(crate) fn named(hold: &Record) -> String {
     )
 }
 
-/// Makes the logs of the open graphs that this member leads and `system` agree on the holds.
+/// Makes the logs of the open graphs and `system` agree on the holds, as far as this member leads them.
 pub(crate) fn reconcile(database: &Database) -> Result<(), QueryError> {
     let mut listed = database.holds().map_err(failed)?;
     for info in database.graphs().map_err(failed)? {
-        let Some(graph) = database
-            .graph_of(GroupId(info.group))
-            .filter(|graph| graph.is_leading())
-        else {
+        let Some(graph) = database.graph_of(GroupId(info.group)) else {
             continue;
         };
         let entries = graph.holds();
+        for hold in entries.iter().filter(|_| database.leads()) {
+            let mut records = listed.iter().filter(|record| record.id == hold.id);
+            if records.all(|record| record.is_active && record.group != info.group) {
+                let by = own(format!(
+                    "list legal hold {} of graph `{}`",
+                    hold.id, info.name
+                ));
+                database.change_records(&by, |records| register(records, (&info, &graph), hold))?;
+            }
+        }
+        if !graph.is_leading() {
+            continue;
+        }
         let is_lacking = |id: &str| entries.iter().all(|hold| *hold.id != *id);
         if listed
             .iter()
@@ -119,15 +129,11 @@ pub(crate) fn reconcile(database: &Database) -> Result<(), QueryError> {
             listed = database.holds().map_err(failed)?;
         }
         for hold in &entries {
-            let mut records = listed.iter().filter(|record| record.id == hold.id);
-            if records.clone().any(|record| !record.is_active) {
+            if listed
+                .iter()
+                .any(|record| record.id == hold.id && !record.is_active)
+            {
                 graph.release_hold(&hold.id)?;
-            } else if database.leads() && records.all(|record| record.group != info.group) {
-                let by = own(format!(
-                    "list legal hold {} of graph `{}`",
-                    hold.id, info.name
-                ));
-                database.change_records(&by, |records| register(records, (&info, &graph), hold))?;
             }
         }
         for hold in listed

@@ -242,19 +242,8 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     call.database.refresh_users(None);
     let text = "MATCH (h:Hold) OPTIONAL MATCH (g:Graph {group: h.group}) \
                 RETURN h {.*, graph: coalesce(g.name, h.graph), isListed: g IS NOT NULL} ORDER BY h.placed DESC";
-    let (mut holds, caller) = (call.database.records()?.run(text, [])?, call.context.caller);
-    let authorizer = caller.authorizer.as_ref().filter(|_| caller.is_confined);
-    // The name of a dropped graph may have gone to another tenant.
-    holds.retain(|hold| {
-        authorizer.is_none_or(|it| {
-            hold.value("isListed") == Value::Bool(true) && it.may_see(&hold.text("graph"))
-        })
-    });
-    let row = |hold: &Record| {
-        let is_restricted = caller
-            .authorizer
-            .as_ref()
-            .is_some_and(|it| it.is_restricted_on(&hold.text("graph")));
+    let holds = call.audited(call.database.records()?.run(text, [])?)?;
+    let row = |(hold, is_restricted): &(Record, bool)| {
         let mut row =
             Vec::from(["id", "graph", "case", "authority", "state"].map(|key| hold.value(key)));
         row.extend([
@@ -270,7 +259,7 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         ]);
         row.extend([hold.value("fromVersion"), hold.value("toVersion")]);
         // A policy may hide some of them.
-        row.push(if is_restricted {
+        row.push(if *is_restricted {
             Value::Null
         } else {
             hold.value("elements")

@@ -5,6 +5,7 @@
 //! that each member has to itself. The digest of the keyring tells its file from one that a copy of the database has written
 //! after erasures of its own.
 
+use std::collections::HashMap;
 use std::fs;
 use std::io::ErrorKind;
 
@@ -17,6 +18,43 @@ use url::Url;
 
 use super::text_of;
 use crate::Custody;
+
+/// What has been found out about stores: by URL, for which keyring, and whether the store keeps deleted objects. A probe leaves
+/// a version in such a store, so it is repeated only when the keyring or its settings change.
+#[derive(Default)]
+pub(crate) struct Probes(HashMap<String, (String, bool)>);
+
+impl Probes {
+    /// Whether a store gives back an object that was deleted. Some stores number their objects without keeping them.
+    fn keeps_versions(&mut self, store: &Objects, start: &str) -> Result<bool, String> {
+        if let Some((_, keeps)) = self
+            .0
+            .get(store.url())
+            .filter(|(probed, _)| probed == start)
+        {
+            return Ok(*keeps);
+        }
+        let name = format!("{start}{}.probe", crate::procedure::new_id());
+        let version = store.create(&name, Vec::new()).map_err(text_of)?;
+        store.delete(std::slice::from_ref(&name)).map_err(text_of)?;
+        let kept = version
+            .map(|version| store.get(&name, Some(&version)))
+            .transpose();
+        let keeps = kept.map_err(text_of)?.flatten().is_some();
+        self.0
+            .insert(store.url().to_owned(), (start.to_owned(), keeps));
+        Ok(keeps)
+    }
+}
+
+/// The backup that a store has.
+pub(super) struct Written {
+    /// The URL of the file.
+    pub url: String,
+    name: String,
+    /// How the names of the files of this keyring and these settings begin.
+    start: String,
+}
 
 /// The custodians of the record of a keyring.
 pub(super) fn custodians(settings: &Record) -> Result<[Custodian; 2], String> {
@@ -50,12 +88,13 @@ fn files(store: &Objects, keyring: &Keyring) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// Makes sure that the store has this keyring and no other. Returns the URL of the file.
+/// Makes sure that the store has this keyring and no other.
 pub(super) fn write(
     custody: &Custody,
     keyring: &Keyring,
     settings: &Record,
-) -> Result<String, String> {
+    probes: &mut Probes,
+) -> Result<Written, String> {
     let store = (custody.open_store)(&settings.text("backup"))?;
     let epoch = format!("{}/{:020}-", keyring.id(), keyring.epoch());
     let digest = Sha256::new_with_prefix("retrograph keyring backup")
@@ -74,13 +113,16 @@ pub(super) fn write(
             store.url_of(foreign)
         ));
     }
+    if probes.keeps_versions(&store, &start)? {
+        return Err(format!(
+            "{} keeps the versions of deleted objects, so destroyed keys would stay there; use a bucket without versioning",
+            store.url()
+        ));
+    }
     if names.last().is_none_or(|last| *last < start) {
         let id = format!("keyring-{}-{}", keyring.id(), keyring.epoch());
         let (envelope, _) =
             Envelope::seal(&id, &custodians(settings)?, &keyring.encode()).map_err(text_of)?;
-        if names.is_empty() {
-            check_deletes(&store, &start)?;
-        }
         let name = format!("{start}{}.escrow", crate::procedure::new_id());
         store.create(&name, envelope.encode()).map_err(text_of)?;
         names.push(name);
@@ -88,10 +130,11 @@ pub(super) fn write(
     let newest = names.pop().unwrap_or_default();
     store.delete(&names).map_err(text_of)?;
     remove_unfinished(&store, keyring, keyring.epoch())?;
-    match store.version(&newest).map_err(text_of)? {
-        Some(_) => Err(keeps_versions(&store)),
-        None => Ok(store.url_of(&newest)),
-    }
+    Ok(Written {
+        url: store.url_of(&newest),
+        name: newest,
+        start,
+    })
 }
 
 /// Deletes what killed processes have left of the backups before an epoch. In a directory, `object_store` writes to `<name>#<number>`
@@ -125,30 +168,48 @@ fn remove_unfinished(store: &Objects, keyring: &Keyring, epoch: u64) -> Result<(
     }
 }
 
-/// Refuses a bucket that would keep a deleted file, before the keyring is written to it.
-fn check_deletes(store: &Objects, start: &str) -> Result<(), String> {
-    let name = format!("{start}{}.probe", crate::procedure::new_id());
-    let version = store.create(&name, Vec::new()).map_err(text_of)?;
-    store.delete(&[name]).map_err(text_of)?;
-    version.map_or(Ok(()), |_| Err(keeps_versions(store)))
-}
-
-fn keeps_versions(store: &Objects) -> String {
-    format!(
-        "{} keeps the versions of deleted objects, so destroyed keys would stay there; use a bucket without versioning",
-        store.url()
-    )
-}
-
 /// Deletes the backups in the stores that were used before.
 pub(super) fn remove_former(
     custody: &Custody,
     keyring: &Keyring,
-    settings: &Record,
+    (settings, written): (&Record, &Written),
+    probes: &mut Probes,
 ) -> Result<(), String> {
     settings.texts("formerBackups").iter().try_for_each(|url| {
         let store = (custody.open_store)(url)?;
+        let names = files(&store, keyring)?;
+        // The name is random, so this is the present store under another URL.
+        if names.contains(&written.name) {
+            return Ok(());
+        }
         remove_unfinished(&store, keyring, u64::MAX)?;
-        store.delete(&files(&store, keyring)?).map_err(text_of)
+        store.delete(&names).map_err(text_of)?;
+        match !url.starts_with("file:") && probes.keeps_versions(&store, &written.start)? {
+            true => Err(format!("{url} keeps the versions of deleted objects; delete them there, and run `retrograph keyring write-off {url}`")),
+            false => Ok(()),
+        }
     })
+}
+
+/// Whether a store may keep deleted files by soft delete, which its clients cannot see.
+pub(super) fn may_delete_softly(url: &str) -> bool {
+    url.starts_with("az://") || url.starts_with("gs://")
+}
+
+/// Refuses to rely on deletions in such stores until an administrator has declared that they keep nothing.
+pub(super) fn check_soft_delete(settings: &Record) -> Result<(), String> {
+    let (declared, mut urls) = (
+        settings.texts("writtenOff"),
+        settings.texts("formerBackups"),
+    );
+    urls.push(settings.text("backup"));
+    match urls
+        .iter()
+        .find(|url| may_delete_softly(url) && !declared.contains(url))
+    {
+        Some(url) => Err(format!(
+            "{url} may keep deleted files by soft delete; switch that off, wait until its period has passed, and run `retrograph keyring write-off {url}`"
+        )),
+        None => Ok(()),
+    }
 }

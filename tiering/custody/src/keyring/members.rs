@@ -87,7 +87,7 @@ fn fetch(custody: &Custody, member: u64) -> Result<Keyring, String> {
 
 /// Gets the keyring if this member lacks it, and removes the destroyed keys from its file and from the backup.
 pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, String> {
-    let _alone = custody.backing_up.lock();
+    let mut probes = custody.backing_up.lock();
     let settings = own_settings(database)?;
     let keyring = match database.keyring().save() {
         Err(missing @ KeyringError::Missing { .. }) => {
@@ -106,11 +106,12 @@ pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, 
         // The restored database may be a copy for a drill, and the backup that of an original which still runs.
         return Err("the database was restored, and leaves the backup of the keyring alone until `retrograph hold confirm`".to_owned());
     }
-    let backup = backup::write(custody, &keyring, &settings)?;
-    backup::remove_former(custody, &keyring, &settings)?;
+    let written = backup::write(custody, &keyring, &settings, &mut probes)?;
+    backup::remove_former(custody, &keyring, (&settings, &written), &mut probes)?;
+    backup::check_soft_delete(&settings)?;
     Ok(Settled {
         epoch: keyring.epoch(),
-        backup,
+        backup: written.url,
     })
 }
 

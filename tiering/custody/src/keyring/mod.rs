@@ -21,6 +21,7 @@ use retrograph_graph::value::Value;
 use retrograph_keyring::KeyRange;
 use retrograph_server::{Database, KeyringError, Record, Records};
 
+pub(crate) use self::backup::Probes;
 pub(crate) use self::members::{Settled, answer, settle_all};
 pub(crate) use self::procedures::procedures;
 use crate::custody::{has_records, own};

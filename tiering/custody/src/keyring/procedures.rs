@@ -92,11 +92,12 @@ fn given(call: &Call<'_, '_>, revision: u64) -> Result<Record, QueryError> {
     let directory = Url::parse(&url)
         .ok()
         .and_then(|url| url.to_file_path().ok());
-    let data = std::path::absolute(call.database.path()).map_err(failed)?;
-    if directory
+    let data = call.database.path().canonicalize().map_err(failed)?;
+    // The directory may not exist yet, and may be reached by a link.
+    let existing = directory
         .as_deref()
-        .is_some_and(|directory: &Path| directory.starts_with(&data))
-    {
+        .and_then(|it: &Path| it.ancestors().find_map(|it| it.canonicalize().ok()));
+    if existing.is_some_and(|existing| existing.starts_with(&data)) {
         return Err(refused(
             "the backup of the keyring must lie outside the data directory",
         ));
@@ -130,7 +131,13 @@ fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         .keyring()
         .install(Keyring::generate())
         .map_err(failed)?;
-    backup::write(call.custody, &keyring, &given).map_err(refused)?;
+    backup::write(
+        call.custody,
+        &keyring,
+        &given,
+        &mut call.custody.backing_up.lock(),
+    )
+    .map_err(refused)?;
     database.change_records(&call.by(format!("create keyring {}", keyring.id())), |records| {
         if settings(records).is_ok() {
             return Err(exists());
@@ -219,7 +226,8 @@ fn write_off(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         let settings = settings(records)?;
         let former = holders(&settings).into_iter().filter(|member| !members.contains(member)).map(|member| member.to_string());
         let former = Vec::from_iter(former.chain(settings.texts("formerBackups").iter().map(ToString::to_string)));
-        if !former.contains(&copy) {
+        let is_present = *settings.text("backup") == *copy && backup::may_delete_softly(&copy);
+        if !former.contains(&copy) && !is_present {
             let known = if former.is_empty() { "none".to_owned() } else { former.join(", ") };
             return Err(refused(format!("only a former member or a former backup can be written off, and there are: {known}")));
         }

@@ -59,16 +59,15 @@ pub fn erase(locate: Locate<'_>, arguments: &EraseArguments) -> Result<(), Failu
         )),
         _ => {}
     }
-    if let (Value::List(erases), Value::List(keeps)) = (row.value("erases"), row.value("keeps")) {
-        for name in erases.iter().filter(|name| keeps.contains(name)) {
-            terminal::complain(&format!(
-                "warning: the property {name} also has plain versions, which stay readable until retention removes them"
-            ));
-        }
+    if let Some(file) = file {
+        file.write(record(&mut system, &row.text("id"))?.as_bytes())?;
     }
-    file.map_or(Ok(()), |file| {
-        file.write(record(&mut system, &row.text("id"))?.as_bytes())
-    })
+    match &*row.text("state") {
+        "partial" => Err(Failure::new(format!(
+            "the keys are destroyed, but the erasure is partial: {waits_for}"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 fn record(system: &mut System, id: &str) -> Result<String, Failure> {
