@@ -51,6 +51,9 @@ pub trait Conversation {
     /// Has every statement refused that would change something.
     fn forbid_changes(&mut self);
 
+    /// Runs the statements as those of a tool, which never administers. The token ends them.
+    fn act_as_tool(&mut self, cancel: retrograph_engine::CancelToken);
+
     /// Has the answers of queries stated in the ledger, or no more.
     fn ask_for(&mut self, wanted: Wanted);
 

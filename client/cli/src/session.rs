@@ -65,13 +65,13 @@ fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<D
     Ok(database)
 }
 
-/// A conversation with a data directory of this process.
-pub struct Session(retrograph_daemon::Session);
+/// A conversation with a data directory of this process, and what ends its statements beside Ctrl-C.
+pub struct Session(retrograph_daemon::Session, Option<CancelToken>);
 
 impl Session {
     /// A session without a graph.
     pub fn new(database: Arc<Database>, actor: Arc<str>) -> Self {
-        Self(retrograph_daemon::Session::new(database, actor))
+        Self(retrograph_daemon::Session::new(database, actor), None)
     }
 
     /// Runs one statement, its rows to any sink. Ctrl-C cancels it.
@@ -106,7 +106,7 @@ impl Session {
         text: &str,
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), SessionError> {
-        let cancel = CancelToken::new();
+        let cancel = CancelToken::within(self.1.clone());
         let interrupt = cancel.clone();
         let _interruptible = interruptible(move || interrupt.cancel());
         self.0.run(text, Some(cancel), sink)
@@ -204,6 +204,10 @@ impl Conversation for Session {
 
     fn forbid_changes(&mut self) {
         self.0.is_read_only = true;
+    }
+
+    fn act_as_tool(&mut self, cancel: CancelToken) {
+        (self.0.is_tool, self.1) = (true, Some(cancel));
     }
 
     fn ask_for(&mut self, wanted: Wanted) {

@@ -1,6 +1,6 @@
 //! What each tool does. The arguments of a model are parameters of statements, except for the query of a Cypher tool.
 
-use retrograph_cypher::ast::{self, StatementMode};
+use retrograph_cypher::ast::StatementMode;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -104,15 +104,6 @@ fn statement(text: &str, parameters: Value, as_of: Option<Moment>) -> Statement 
     }
 }
 
-/// The database allows a backup in read mode, although it writes files. A query that a procedure runs cannot make one.
-fn makes_backup(statement: &ast::Statement) -> bool {
-    // The printed form has no comments and no blanks within names, and the redacted one has no strings.
-    let text = retrograph_cypher::redact(&statement.to_string());
-    text.replace('`', "")
-        .to_lowercase()
-        .contains("call backup.create")
-}
-
 impl Tools {
     pub(crate) fn call(&self, call: Call) -> Result<Value, String> {
         let table = |statement| Ok(self.shown(self.backend.run(&statement, &self.limits)?));
@@ -126,9 +117,6 @@ impl Tools {
                 receipt,
             } => {
                 let parsed = retrograph_cypher::parse(&query).ok();
-                if parsed.as_ref().is_some_and(makes_backup) {
-                    return Err("this tool only reads, and makes no backups".to_owned());
-                }
                 let is_run =
                     parsed.is_none_or(|parsed| parsed.mode != Some(StatementMode::Explain));
                 table(Statement {

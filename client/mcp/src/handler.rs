@@ -1,5 +1,6 @@
 //! The tools as the protocol describes and calls them.
 
+use retrograph_admission::CancelToken;
 use rmcp::model::{
     CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation,
     ListToolsResult, PaginatedRequestParams, ServerCapabilities, ServerConfig, Tool,
@@ -134,6 +135,15 @@ fn all() -> Vec<Tool> {
     ]
 }
 
+/// Ends a statement when its call is given up.
+struct CancelOnDrop(CancelToken);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.cancel();
+    }
+}
+
 impl ServerHandler for Tools {
     fn get_info(&self) -> ServerConfig {
         let Limits {
@@ -164,7 +174,7 @@ impl ServerHandler for Tools {
     async fn call_tool(
         &self,
         request: CallToolRequestParams,
-        _: RequestContext<RoleServer>,
+        context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
         if all().iter().all(|tool| tool.name != request.name) {
             return Err(ErrorData::invalid_params(
@@ -174,23 +184,30 @@ impl ServerHandler for Tools {
         }
         let call =
             json!({ "tool": request.name, "arguments": request.arguments.unwrap_or_default() });
-        let tools = self.clone();
-        let called = tokio::task::spawn_blocking(move || {
+        let mut tools = self.clone();
+        tools.limits.cancel = CancelToken::within([self.limits.cancel.clone()]);
+        let running = CancelOnDrop(tools.limits.cancel.clone());
+        let mut called = tokio::task::spawn_blocking(move || {
             tools.call(
                 serde_json::from_value::<Call>(call)
                     .map_err(|error| format!("wrong arguments: {error}"))?,
             )
         });
         // A model can correct its call only if the failure is a result.
-        let result = match called
-            .await
-            .map_err(|error| ErrorData::internal_error(error.to_string(), None))?
-        {
-            Ok(value) => CallToolResult::structured(value),
-            Err(message) => CallToolResult::error(vec![ContentBlock::text(
-                message.chars().take(self.limits.bytes).collect::<String>(),
-            )]),
+        let called = tokio::select! {
+            done = &mut called => done,
+            () = context.ct.cancelled() => {
+                drop(running);
+                called.await
+            }
         };
+        let result =
+            match called.map_err(|error| ErrorData::internal_error(error.to_string(), None))? {
+                Ok(value) => CallToolResult::structured(value),
+                Err(message) => CallToolResult::error(vec![ContentBlock::text(
+                    message.chars().take(self.limits.bytes).collect::<String>(),
+                )]),
+            };
         Ok(result.into())
     }
 }

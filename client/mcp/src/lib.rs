@@ -7,6 +7,7 @@ mod backend;
 mod calls;
 mod handler;
 mod http;
+mod input;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +27,8 @@ pub struct Limits {
     pub bytes: usize,
     /// How long a statement may run.
     pub time: Duration,
+    /// Ends a statement early. Each call has a token of its own within this one.
+    pub cancel: retrograph_admission::CancelToken,
 }
 
 /// Why the server has stopped.
@@ -77,7 +80,7 @@ impl Tools {
         let runtime = runtime()?;
         let served = runtime.block_on(async {
             let running = self
-                .serve(rmcp::transport::stdio())
+                .serve((input::checked(tokio::io::stdin()), tokio::io::stdout()))
                 .await
                 .map_err(|error| failed(&error))?;
             running

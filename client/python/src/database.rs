@@ -91,6 +91,7 @@ fn open(path: &Path, create: bool) -> Result<Arc<Database>, String> {
     Copilot::attach(&database);
     retrograph_gds::attach(&database);
     retrograph_views::Views::attach(&database, None);
+    database.resume_retention(&|| true);
     Ok(database)
 }
 
@@ -132,6 +133,7 @@ impl OpenDatabase {
                 Some(Moment::Instant(text)) => Some(AsOf::Time(instant(&text)?)),
             },
             valid_at: valid_at.map(instant).transpose()?,
+            is_graph_protected: graph == Some("system"),
             commit: CommitInfo {
                 actor: Arc::clone(&self.actor),
                 ..CommitInfo::default()

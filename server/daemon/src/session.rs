@@ -53,6 +53,8 @@ pub struct Session {
     pub wanted: Wanted,
     /// Whether statements that would change something are refused.
     pub is_read_only: bool,
+    /// Whether the statements come from a tool, which never administers.
+    pub is_tool: bool,
     database: Arc<Database>,
     actor: Arc<str>,
     chosen: Option<(Arc<str>, Arc<Graph>)>,
@@ -74,6 +76,7 @@ impl Session {
             activity: None,
             wanted: Wanted::Nothing,
             is_read_only: false,
+            is_tool: false,
             database,
             actor,
             chosen: None,
@@ -219,6 +222,10 @@ impl Session {
         RunOptions {
             as_of: self.as_of,
             is_read_only: self.is_read_only,
+            is_tool: self.is_tool,
+            is_graph_protected: self
+                .graph()
+                .is_some_and(|graph| Arc::ptr_eq(graph, self.database.system_graph())),
             timeout: self.timeout,
             cancel,
             commit: CommitInfo {

@@ -12,6 +12,7 @@ pub use failures::failure;
 pub use login::{Place, Server};
 use retrograph_client::RetryPolicy;
 use retrograph_client::{Client, Error, Graph, Query, Rows, Statement, Timestamp, Transaction};
+use retrograph_engine::CancelToken;
 use retrograph_engine::Parameters;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
@@ -134,6 +135,9 @@ impl From<Stopped> for Failure {
     }
 }
 
+/// How often it is looked whether the call of a tool was cancelled.
+const CANCEL_POLL: Duration = Duration::from_millis(20);
+
 /// See the module.
 pub struct Remote {
     connection: Connection,
@@ -147,6 +151,8 @@ pub struct Remote {
     activity: String,
     wanted: Wanted,
     is_read_only: bool,
+    /// What ends the statements, if they are those of a tool.
+    tool: Option<CancelToken>,
 }
 
 impl Remote {
@@ -164,6 +170,7 @@ impl Remote {
             activity: String::new(),
             wanted: Wanted::Nothing,
             is_read_only: false,
+            tool: None,
         })
     }
 
@@ -203,6 +210,11 @@ impl Remote {
                 } else {
                     query
                 };
+                let query = if self.tool.is_some() {
+                    query.metadata("as_tool", true)
+                } else {
+                    query
+                };
                 let query = query.receipt(self.wanted == Wanted::Receipt);
                 let query = query
                     .promise(self.wanted == Wanted::Promise)
@@ -237,10 +249,29 @@ impl Remote {
             ran.rows = count;
             Ok(ran)
         };
-        Ok(self.connection.wait(work).map(|mut ran| {
-            ran.time = started.elapsed();
-            ran
-        }))
+        let cancelled = async {
+            match &self.tool {
+                Some(cancel) => {
+                    while !cancel.is_cancelled() {
+                        tokio::time::sleep(CANCEL_POLL).await;
+                    }
+                }
+                None => std::future::pending().await,
+            }
+        };
+        // Dropping the stream ends the query at the server.
+        let ended = self.connection.wait(async {
+            tokio::select! {
+                ran = work => ran.map(Some),
+                () = cancelled => Ok(None),
+            }
+        });
+        Ok(ended
+            .and_then(|ran| ran.ok_or(Stopped::Interrupted))
+            .map(|mut ran| {
+                ran.time = started.elapsed();
+                ran
+            }))
     }
 }
 
@@ -332,6 +363,10 @@ impl Conversation for Remote {
 
     fn forbid_changes(&mut self) {
         self.is_read_only = true;
+    }
+
+    fn act_as_tool(&mut self, cancel: CancelToken) {
+        self.tool = Some(cancel);
     }
 
     fn ask_for(&mut self, wanted: Wanted) {

@@ -7,6 +7,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_engine::CancelToken;
 use retrograph_graph::ids::Version;
 use retrograph_ingest::json;
 use retrograph_mcp::{Backend, Limits, Statement, Table, Tools};
@@ -29,12 +30,30 @@ pub fn run(place: &Place, arguments: &McpArguments) -> Result<(), Failure> {
     arguments.http.map(check_loopback).transpose()?;
     let begin = query::opener(place, &QueryArguments::default())?;
     // A wrong name or password is told to whoever starts the command, and not to the model.
-    begin()?.use_graph(&arguments.graph)?;
+    let mut session = begin()?;
+    session.act_as_tool(CancelToken::new());
+    session.use_graph(&arguments.graph)?;
+    if arguments.graph == "system" {
+        return Err(Failure::of(
+            Kind::Usage,
+            "the graph `system` holds users and policies, and is not offered to tools",
+        ));
+    }
+    if session
+        .first_row("EXPLAIN CALL graph.drop('system')", "query")
+        .is_ok()
+    {
+        return Err(Failure::new(
+            "the server would let the tools administer; upgrade it, or name a user without that right",
+        ));
+    }
+    drop(session);
     let limits = Limits {
         may_write: arguments.write,
         rows: arguments.rows as usize,
         bytes: arguments.bytes as usize,
         time: arguments.timeout,
+        cancel: CancelToken::new(),
     };
     let tools = Tools::new(
         &arguments.graph,
@@ -108,7 +127,11 @@ impl Backend for Conversations {
 
 impl Conversations {
     fn converse(&self, statement: &Statement, limits: &Limits) -> Result<Table, Failure> {
+        if limits.cancel.is_cancelled() {
+            return Err(Failure::interrupted("the call was cancelled"));
+        }
         let mut session = (self.begin)()?;
+        session.act_as_tool(limits.cancel.clone());
         session.use_graph(&self.graph)?;
         session.travel(match &statement.as_of {
             None => Moment::Now,
