@@ -128,3 +128,47 @@ tests:
       - expr: count by (alertname, severity) (ALERTS{alertname=~".*Budget.*", instance=~"slow|limited", alertstate="firing"})
         eval_time: 2h
         exp_samples: [{labels: '{alertname="RetrographErrorBudgetBurnsSlowly", severity="ticket"}', value: 1}]
+
+  - name: backups that keep failing are a ticket, and one failure is not
+    interval: 1m
+    input_series:
+      - {series: 'retrograph_ready{job="db", instance="broken"}', values: 1x40}
+      - {series: 'retrograph_backup_failures_total{job="db", instance="broken"}', values: 0 1x4 2x4 3x4 4x4 5x20}
+      - {series: 'retrograph_ready{job="db", instance="once"}', values: 1x40}
+      - {series: 'retrograph_backup_failures_total{job="db", instance="once"}', values: 0 1x39}
+    promql_expr_test:
+      - &fails
+        expr: count by (instance, severity) (ALERTS{alertname="RetrographBackupFails", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{instance="broken", severity="ticket"}', value: 1}]
+      - {<<: *fails, eval_time: 10m, exp_samples: []}
+      - {<<: *fails, eval_time: 40m, exp_samples: []}
+
+  - name: an old backup is a ticket, unless the server learns of a newer one soon after its start
+    interval: 1m
+    input_series:
+      - {series: 'retrograph_ready{job="db", instance="old"}', values: 1x10}
+      - {series: 'retrograph_backup_interval_seconds{job="db", instance="old"}', values: 86400x10}
+      - {series: 'retrograph_backup_age_seconds{job="db", instance="old"}', values: 432000+60x10}
+      - {series: 'retrograph_ready{job="db", instance="started"}', values: 1x10}
+      - {series: 'retrograph_backup_interval_seconds{job="db", instance="started"}', values: 86400x10}
+      - {series: 'retrograph_backup_age_seconds{job="db", instance="started"}', values: 432000 432060 600+60x8}
+    promql_expr_test:
+      - &old
+        expr: count by (instance) (ALERTS{alertname="RetrographBackupOld", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{instance="old"}', value: 1}]
+      - {<<: *old, eval_time: 1m, exp_samples: []}
+
+  - name: a restart does not resolve the page for a lagging archive
+    interval: 1m
+    input_series:
+      - {series: 'retrograph_ready{job="db", instance="a"}', values: 1x9 stale _ 1x18}
+      - {series: 'retrograph_archive_lag_seconds{job="db", instance="a"}', values: 100+60x9 stale _ 820+60x4 1x13}
+    promql_expr_test:
+      - &lags
+        expr: count(ALERTS{alertname="RetrographArchiveLags", alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{}', value: 1}]
+      - {<<: *lags, eval_time: 13m}
+      - {<<: *lags, eval_time: 25m, exp_samples: []}

@@ -222,15 +222,28 @@ groups:
           (retrograph_backup_age_seconds > 1.5 * retrograph_backup_interval_seconds + 3600)
           + on (job, instance) group_left (cause)
           (retrograph:held_cause{alertname="RetrographBackupOld"} or on (job, instance) retrograph:cause)
+        for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} knows no complete backup of the last {{ $value | humanizeDuration }}"
+      # A failed backup is repeated at least every 5 minutes, so one failure leaves the window before the alert fires.
+      - alert: RetrographBackupFails
+        expr: |
+          (increase(retrograph_backup_failures_total[10m]) > 0)
+          + on (job, instance) group_left (cause)
+          (retrograph:held_cause{alertname="RetrographBackupFails"} or on (job, instance) retrograph:cause)
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Backups or uploads of the log keep failing on {{ $labels.instance }}; backup.jobs() says why"
       - alert: RetrographArchiveLags
         expr: |
           (retrograph_archive_lag_seconds > 60)
           + on (job, instance) group_left (cause)
           (retrograph:held_cause{alertname="RetrographArchiveLags"} or on (job, instance) retrograph:cause)
         for: 5m
+        # A server that restarts misses some scrapes, which must not resolve the page. This needs Prometheus 2.42.
+        keep_firing_for: 5m
         labels: {severity: page}
         annotations:
           summary: "The archive of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}; its log says why"
