@@ -11,7 +11,7 @@ import traceback
 
 from custody.program import Program
 
-from . import archives, columnar, delimited, graphml, measure, records, workbooks
+from . import archives, columnar, delimited, graphml, measure, records, texts, workbooks
 from .importer import Importer
 
 parser = argparse.ArgumentParser(prog="python -m formats", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
@@ -32,7 +32,7 @@ if options.measure:
 
 checks = {
     f"{module.__name__.rpartition('.')[2]}.{name}": check
-    for module in (columnar, workbooks, graphml, records, delimited, archives)
+    for module in (columnar, workbooks, graphml, records, delimited, texts, archives)
     for name, check in vars(module).items()
     if name.startswith("check_")
 }

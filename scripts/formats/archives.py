@@ -1,4 +1,5 @@
-"""Files in ZIP archives, and archives and workbooks that expand too far."""
+"""Files in ZIP archives, and compressed files that expand too far."""
+import gzip
 import io
 import itertools
 import pathlib
@@ -7,12 +8,11 @@ import zipfile
 from collections.abc import Iterable, Mapping
 
 from .graph import nodes
-from .importer import Importer, expect_refusal
+from .importer import MEBIBYTE, Importer, expect_refusal
 from .people import AS_PEOPLE, KNOWS, PEOPLE, as_csv, expected, table, together
 from .records import as_lines
 from .workbooks import workbook
 
-MEBIBYTE = 1 << 20
 # Twice the 64 MiB to which any archive may expand.
 EXPANDED_MEBIBYTES = 128
 # How much more memory than a small import a refusal may take.
@@ -107,6 +107,27 @@ def check_an_archive_that_expands_too_far_is_refused(importer: Importer) -> None
     pack(importer.folder / "small.zip", {"people.csv": PEOPLE_CSV})
     pack(importer.folder / "large.zip", {"people.csv": expanding(b"id,name\n", b"a," + b"x" * 1_021 + b"\n")})
     refuses_in_bounded_memory(importer, "csv", "small.zip", "large.zip", "people.csv")
+
+
+def check_gzip_that_expands_too_far_is_refused(importer: Importer) -> None:
+    """The files have only blank space after their start, so that no limit on records stops the reader."""
+    starts = {"csv": b"id,name\n", "jsonl": b'{"id": 1}\n', "graphml": b"<graphml><graph>", "cypher": b"RETURN 1"}
+    for form, start in starts.items():
+        with gzip.open(importer.folder / f"large.{form}.gz", "wb") as file:
+            file.writelines(expanding(start, b"\n"))
+    for form in ("csv", "jsonl", "graphml"):
+        importer.refuses(rf"large\.{form}\.gz.*limit", f"{form} large.{form}.gz --label Person")
+    importer.program.run("graph create q")
+    importer.program.refuses("limit", "query q --file large.cypher.gz")
+
+
+def check_a_cell_with_an_extension_keeps_its_value(importer: Importer) -> None:
+    parts = workbook_parts()
+    extension = b'<extLst><ext uri="{0}"><x:note xmlns:x="urn:example">n</x:note></ext></extLst>'
+    sheet = parts[SHEET].replace(b"</c>", extension + b"</c>")
+    assert sheet != parts[SHEET]
+    pack(importer.folder / "e.xlsx", {**parts, SHEET: sheet})
+    importer.load(f"xlsx e.xlsx {AS_PEOPLE}").equals(nodes("Person", PEOPLE))
 
 
 def check_a_workbook_that_expands_too_far_is_refused(importer: Importer) -> None:

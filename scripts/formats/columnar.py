@@ -9,7 +9,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from .graph import node, nodes, relationship
-from .importer import Importer
+from .importer import MEBIBYTE, Importer
 from .people import AS_KNOWS, AS_PEOPLE, ENDS, KNOWS, PEOPLE, expected, together
 
 UTC = datetime.UTC
@@ -26,7 +26,8 @@ TYPES: dict[str, tuple[Any, list[Any], list[Any] | None]] = {
     "int64": (pa.int64(), [-(2**63), 2**63 - 1], None),
     "uint8": (pa.uint8(), [0, 255], None),
     "uint32": (pa.uint32(), [0, 2**32 - 1], None),
-    "uint64": (pa.uint64(), [2**63 - 1, 2**64 - 1], [2**63 - 1, str(2**64 - 1)]),
+    "uint64": (pa.uint64(), [2**63 - 1, 2**64 - 1], [str(2**63 - 1), str(2**64 - 1)]),
+    "small_uint64": (pa.uint64(), [0, 2**63 - 1], None),
     "float16": (pa.float16(), [0.5, -2.0], None),
     "float32": (pa.float32(), [0.25, -3.0], None),
     "float64": (pa.float64(), [0.1 + 0.2, 5e-324], None),
@@ -43,7 +44,7 @@ TYPES: dict[str, tuple[Any, list[Any], list[Any] | None]] = {
     "exact": (
         pa.decimal256(50, 10),
         [Decimal("12345678901234567890.0123456789"), Decimal("1.5")],
-        ["12345678901234567890.0123456789", 1.5],
+        [12345678901234567890.0123456789, 1.5],
     ),
     "date": (pa.date32(), [datetime.date(1, 1, 1), datetime.date(9999, 12, 31)], None),
     "time_ms": (pa.time32("ms"), [datetime.time(0), NOON.time()], None),
@@ -85,6 +86,64 @@ def check_types_and_nulls(importer: Importer) -> None:
     first, last = ({name: (read or written)[at] for name, (_, written, read) in TYPES.items()} for at in (0, 1))
     graph = importer.load("parquet " + " ".join(f"--nodes {label}={label}.parquet" for label in layouts))
     graph.equals(it for label in layouts for it in nodes(label, [first, {}, last]))
+
+
+def check_a_column_of_decimals_has_one_type(importer: Importer) -> None:
+    """The value that no float holds is in the last row group."""
+    amounts = [Decimal("1500.5"), Decimal(2000), Decimal("2500.123456789012345678")]
+    columns = {
+        "amount": pa.array(amounts, pa.decimal128(38, 18)),
+        "amounts": pa.array([[it] for it in amounts], pa.list_(pa.decimal128(38, 18))),
+        "account": pa.array([1, 2, 10**30], pa.decimal128(38, 0)),
+    }
+    pq.write_table(pa.table(columns), importer.folder / "t.parquet", row_group_size=1)
+    rows = [{"amount": float(it), "amounts": [float(it)], "account": str(n)} for it, n in zip(amounts, (1, 2, 10**30), strict=True)]
+    importer.load("parquet t.parquet --label T").equals(nodes("T", rows))
+    importer.load("parquet t.parquet --label T --column amount:string")
+    texts = importer.program.rows(f"query g{importer.count}", "MATCH (t:T) RETURN t.amount AS amount ORDER BY amount")
+    assert [Decimal(it["amount"]) for it in texts] == amounts, texts
+
+
+def check_lists_with_nulls_become_json(importer: Importer) -> None:
+    owners = [{"name": "X", "pct": 50}, {"name": "Y", "pct": None}]
+    write(importer, "p.parquet", [{"id": 1, "owners": owners, "tags": ["a", None]}])
+    row = {"id": 1, "owners_name": ["X", "Y"], "owners_pct": "[50,null]", "tags": '["a",null]'}
+    importer.load(f"parquet p.parquet {AS_PEOPLE}").equals(nodes("Person", [row]))
+
+
+def check_partitions_become_columns(importer: Importer) -> None:
+    rows: list[dict[str, Any]] = [{"id": 1, "country": "NO"}, {"id": 2, "country": "São Tomé"}, {"id": 3, "country": None}]
+    pq.write_to_dataset(pa.Table.from_pylist(rows), importer.folder / "set", ["country"], basename_template="{i}.parquet")
+    importer.load("parquet --nodes 'P=set/*/*.parquet'").equals(nodes("P", rows))
+
+
+def check_rows_that_share_a_long_text_load_in_bounded_memory(importer: Importer) -> None:
+    """All rows but the first repeat an id, so that the texts pass through the reader and are not stored."""
+    peaks = []
+    for count in (1, 600):
+        texts = pa.DictionaryArray.from_arrays([0] * count, ["x" * MEBIBYTE])
+        pq.write_table(pa.table({"id": [1] * count, "text": texts}), importer.folder / "d.parquet", compression="zstd")
+        done, peak = importer.measured(f"parquet d.parquet {AS_PEOPLE} --batch 10 --skip-rejects --rejects /dev/null")
+        assert done.returncode == 0, done.stderr
+        peaks.append(peak)
+    importer.graph().equals(nodes("Person", [{"id": 1, "text": "x" * MEBIBYTE}]))
+    assert peaks[1] < peaks[0] + 200 * MEBIBYTE, peaks
+
+
+def check_values_that_expand_too_far_are_rejects(importer: Importer) -> None:
+    """Each is in a row group of its own, between two ordinary rows."""
+    items = 40_000_000
+    write(importer, "small.parquet", PEOPLE)
+    _, usual = importer.measured(f"parquet small.parquet {AS_PEOPLE}")
+    flags = pa.ListArray.from_arrays([0, 0, items, items], pa.repeat(True, items))
+    for values, empty, cause in [(flags, [], "list has more"), (pa.array(["", "x" * (128 * MEBIBYTE), ""]), "", "limit of 200")]:
+        table = pa.table({"id": [1, 2, 3], "value": values})
+        pq.write_table(table, importer.folder / "v.parquet", compression="zstd", row_group_size=1, write_statistics=False)
+        done, peak = importer.measured(f"parquet v.parquet {AS_PEOPLE} --skip-rejects --rejects {importer.count}.csv")
+        assert done.returncode == 0 and peak < usual + 32 * MEBIBYTE, (done.stderr, peak, usual)
+        importer.graph().equals(nodes("Person", ({"id": n, "value": empty} for n in (1, 3))))
+        (reject,) = importer.rejects(f"{importer.count - 1}.csv")
+        reject.is_at("v.parquet", 2, f"`value`.*{cause}")
 
 
 def check_timestamps_of_spark(importer: Importer) -> None:

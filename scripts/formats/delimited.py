@@ -37,6 +37,18 @@ def check_title_lines(importer: Importer) -> None:
     importer.refuses("--skip-lines", f"csv p.csv {AS_PEOPLE} --skip-lines 100")
 
 
+def check_a_row_does_not_become_the_header(importer: Importer) -> None:
+    for first in ('36,"ALDER AIR","CUBA"', '"Goroka",-6.081689834590001,"PG"', '36,"ALDER AIR",-0- ,-0- '):
+        importer.write("t.csv", f"{first}\n{first}\n")
+        importer.refuses("no header.*file of its own", "csv t.csv --label P")
+    importer.write("header.csv", "id,name,type,title\n")
+    importer.write("t.csv", '36,"ALDER AIR",-0- ,-0- \r\n173,"BIRCH CO",vessel,-0- \r\n\x1a')
+    rows = [{"id": "36", "name": "ALDER AIR"}, {"id": "173", "name": "BIRCH CO", "type": "vessel"}]
+    importer.load("csv --nodes P=header.csv,t.csv --null '-0- '").equals(nodes("P", rows))
+    importer.write("y.csv", "country,2023,2024\nNO,a,b\n")
+    importer.load("csv y.csv --label P").equals(nodes("P", [{"country": "NO", "2023": "a", "2024": "b"}]))
+
+
 def check_layout_of_apoc(importer: Importer) -> None:
     for quoting in (csv.QUOTE_ALL, csv.QUOTE_MINIMAL):
         importer.write("all.csv", as_csv(APOC, quoting=quoting))

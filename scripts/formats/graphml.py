@@ -1,4 +1,4 @@
-"""GraphML, as NetworkX and APOC write it."""
+"""GraphML, as NetworkX, APOC and yEd write it."""
 from typing import Any
 
 import networkx as nx
@@ -17,6 +17,19 @@ APOC = """<?xml version="1.0" encoding="UTF-8"?>
 <edge id="e0" source="n0" target="n1" label="ACTED_IN"><data key="label">ACTED_IN</data><data key="roles">["Neo"]</data></edge>
 <node id="n0" labels=":Actor:Person"><data key="labels">:Actor:Person</data><data key="born">1964</data></node>
 <node id="n1" labels=":Movie"><data key="labels">:Movie</data><data key="name"><![CDATA[<Matrix>]]> &amp; &#233;</data></node>
+</graph>
+</graphml>
+"""
+
+YED = """<graphml xmlns="http://graphml.graphdrawing.org/xmlns" xmlns:y="http://www.yworks.com/xml/graphml">
+<key for="node" id="d6" yfiles.type="nodegraphics"/>
+<key for="edge" id="d10" yfiles.type="edgegraphics"/>
+<graph edgedefault="directed" id="G">
+<node id="n0"><data key="d6"><y:ShapeNode><y:Geometry x="1" y="2"/>
+<y:NodeLabel>Alder &amp; Co<y:LabelModel><y:SmartNodeLabelModel distance="4.0"/></y:LabelModel></y:NodeLabel>
+</y:ShapeNode></data></node>
+<node id="n1"><data key="d6"><y:ShapeNode><y:NodeLabel hasText="false"/></y:ShapeNode></data></node>
+<edge source="n0" target="n1"><data key="d10"><y:PolyLineEdge><y:EdgeLabel>owns</y:EdgeLabel></y:PolyLineEdge></data></edge>
 </graph>
 </graphml>
 """
@@ -56,6 +69,13 @@ def check_layout_of_apoc(importer: Importer) -> None:
     importer.write("a.graphml", APOC)
     actor, movie = node("Actor:Person", {"born": 1964}), node("Movie", {"name": "<Matrix> & é"})
     importer.load("graphml a.graphml").equals([actor, movie, relationship(actor, "ACTED_IN", {"roles": ["Neo"]}, movie)])
+
+
+def check_captions_of_yed(importer: Importer) -> None:
+    importer.write("y.graphml", YED)
+    owner, other = node("N", {"id": "n0", "caption": "Alder & Co"}), node("N", {"id": "n1"})
+    owns = relationship(owner, "RELATED", {"caption": "owns"}, other)
+    importer.load("graphml y.graphml --label N").equals([owner, other, owns])
 
 
 def check_rejects_have_their_line(importer: Importer) -> None:

@@ -12,6 +12,7 @@ from custody.program import ENVIRONMENT, SECONDS_MAX, Program
 from .graph import Graph
 
 STOPPED_BY_REJECTS = 4
+MEBIBYTE = 1 << 20
 
 # A child starts with the peak memory of its parent, so a small process stands between this one and the program.
 METER = """

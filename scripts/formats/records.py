@@ -1,6 +1,7 @@
 """Plain JSON records."""
 import gzip
 import json
+import re
 from collections.abc import Iterable
 from typing import Any
 
@@ -64,6 +65,22 @@ def check_names_of_fields_may_have_any_characters(importer: Importer) -> None:
     rows = [{"id": 1, "dc:title": "Dune", "@type": "Book", "price (EUR)": 9.5, "dc:date": "about 1965"}]
     importer.write("p.jsonl", as_lines(rows))
     importer.load("jsonl p.jsonl --label Book --id-column id").equals(nodes("Book", rows))
+
+
+def check_wrapped_records_need_their_path(importer: Importer) -> None:
+    rows = [{"id": "a"}, {"id": "b"}]
+    wrappers: list[tuple[Any, str, list[dict[str, str]]]] = [
+        ({"total": 2, "results": rows}, "results", rows),
+        ({"data": {"results": rows}}, "data.results", rows),
+        ({"X1": {"name": "A"}, "X2": {"name": "B"}}, "*", [{"key": "X1", "name": "A"}, {"key": "X2", "name": "B"}]),
+    ]
+    for wrapper, path, records in wrappers:
+        for indent in (None, 2):
+            importer.write("w.json", json.dumps(wrapper, indent=indent))
+            importer.refuses(re.escape(f"--records '{path}'"), "jsonl w.json --label T")
+        importer.load(f"jsonl w.json --label T --records '{path}'").equals(nodes("T", records))
+    importer.load("jsonl w.json --label T --records .").equals(nodes("T", [{"X1_name": "A", "X2_name": "B"}]))
+    importer.refuses("no records at `rows`", "jsonl w.json --label T --records rows")
 
 
 def check_rejects_have_their_line(importer: Importer) -> None:

@@ -86,6 +86,46 @@ def check_error_cells_are_rejects(importer: Importer) -> None:
     importer.load(f"{command} --column share:IGNORE --rejects-max 1").equals(nodes("Person", ({"id": n} for n in (1, 2, 3))))
 
 
+def check_a_column_has_one_type(importer: Importer) -> None:
+    day, moment = datetime.date(2024, 2, 29), datetime.datetime(2024, 3, 1, 8)
+    typed: list[list[Any]] = [["amount", "code", "zip", "at"], [1500, 7, 10115, day], ["2500", "n/a", "01067", moment]]
+    workbook(Data=typed).save(importer.folder / "t.xlsx")
+    rows: list[dict[str, Any]] = [
+        {"amount": 1500, "code": "7", "zip": "10115", "at": datetime.datetime(2024, 2, 29)},
+        {"amount": 2500, "code": "n/a", "zip": "01067", "at": moment},
+    ]
+    importer.load("xlsx t.xlsx --label T").equals(nodes("T", rows))
+
+
+def check_cells_are_read_as_they_are_shown(importer: Importer) -> None:
+    book = workbook(Data=[["Name:", "owner", "agent", "number"], ["a", "Alder", "Ash", 123456], ["b"], ["c", "Birch", None, 7]])
+    sheet = book["Data"]
+    sheet.merge_cells("B2:B3")
+    sheet.merge_cells("B4:C4")
+    sheet["D2"].number_format, sheet["D4"].number_format = "00000000", r"000\-00"
+    book.save(importer.folder / "s.xlsx")
+    rows = [
+        {"Name:": "a", "owner": "Alder", "agent": "Ash", "number": "00123456"},
+        {"Name:": "b", "owner": "Alder"},
+        {"Name:": "c", "owner": "Birch", "agent": "Birch", "number": "000-07"},
+    ]
+    importer.load("xlsx s.xlsx --label T").equals(nodes("T", rows))
+
+
+def check_a_formula_without_a_value_is_a_reject(importer: Importer) -> None:
+    workbook(Data=[["id", "price", "double"], [1, 5, "=B2*2"], [2, 6, 12]]).save(importer.folder / "f.xlsx")
+    graph, (formula,) = importer.load_with_rejects(f"xlsx f.xlsx {AS_PEOPLE}")
+    graph.equals(nodes("Person", [{"id": 2, "price": 6, "double": 12}]))
+    formula.is_at("f.xlsx", 2, "formula has no saved value")
+
+
+def check_data_does_not_become_the_header(importer: Importer) -> None:
+    workbook(Data=[["#REF!"], ["a", 1], ["b", 2]]).save(importer.folder / "e.xlsx")
+    importer.refuses("row 1.*#REF!", "xlsx e.xlsx --label T")
+    workbook(Data=[[36, "ALDER AIR"], [173, "BIRCH CO"]]).save(importer.folder / "h.xlsx")
+    importer.refuses("36.*no header", "xlsx h.xlsx --label T")
+
+
 def check_wrong_files(importer: Importer) -> None:
     workbook(People=table(PEOPLE)).save(importer.folder / "p.xlsx")
     whole = (importer.folder / "p.xlsx").read_bytes()
