@@ -300,8 +300,43 @@ WITH_WEIGHTS = (
 RUNS = [*itertools.product((None, "weight"), WITH_WEIGHTS), (None, triangles), (None, clustering)]
 
 
+def check_conventions(driver: Any, report: Report) -> None:
+    """Where GDS differs from NetworkX. The expected values follow from the definitions."""
+
+    def stream(algorithm: str, column: str, arcs: list[tuple[int, int, int]], **settings: Any) -> Values:
+        """Each arc is a source, a target and a weight."""
+        name = f"Sketch{next(NUMBERS)}"
+        create = f"MERGE (a:{name} {{key: arc[0]}}) MERGE (b:{name} {{key: arc[1]}}) CREATE (a)-[:TO {{weight: arc[2]}}]->(b)"
+        rows(driver, f"UNWIND $arcs AS arc {create}", arcs=arcs)
+        rows(driver, "CALL gds.graph.project($name, $name, 'TO', {relationshipProperties: 'weight'})", name=name)
+        call = f"CALL gds.{algorithm}.stream($name, $settings) YIELD nodeId, {column}"
+        found = rows(driver, f"{call} RETURN gds.util.asNode(nodeId).key AS key, {column}", name=name, settings=settings)
+        rows(driver, "CALL gds.graph.drop($name)", name=name)
+        return {row["key"]: row[column] for row in found}
+
+    weighted = {"relationshipWeightProperty": "weight"}
+    with report.checking("betweenness counts parallel relationships as paths"):
+        diamond = [(0, 1, 1), (0, 1, 1), (0, 2, 1), (1, 3, 1), (2, 3, 1)]
+        for settings in ({}, weighted):
+            assert_close(stream("betweenness", "score", diamond, **settings), {0: 0, 1: 2 / 3, 2: 1 / 3, 3: 0})
+    with report.checking("sampled betweenness is not scaled up"):
+        # From any node of a ring of 5, the paths to the others pass 0 + 1 + 2 + 3 nodes.
+        ring = [(node, (node + 1) % 5, 1) for node in range(5)]
+        assert_equal(sum(stream("betweenness", "score", ring, samplingSize=2).values()), 2 * 6)
+    with report.checking("only a threshold makes wcc drop relationships"):
+        chain = [(0, 1, 0), (1, 2, 1)]
+        assert_equal(groups(stream("wcc", "componentId", chain, **weighted)), {frozenset({0, 1, 2})})
+        assert_equal(groups(stream("wcc", "componentId", chain, **weighted, threshold=0)), {frozenset({0}), frozenset({1, 2})})
+    with report.checking("Louvain stops early for maxIterations and for tolerance"):
+        club = [(one, other, 1) for one, other in networkx.karate_club_graph().edges]
+        settled = groups(stream("louvain", "communityId", club, maxLevels=1))
+        for limit in ({"maxIterations": 1}, {"tolerance": 1.0}):
+            assert groups(stream("louvain", "communityId", club, maxLevels=1, **limit)) != settled, f"{limit} changes nothing"
+
+
 def check(program: Program, report: Report) -> None:
     with program.serving(), connected(program) as driver, client(driver) as gds:
+        check_conventions(driver, report)
         for label, make in GRAPHS.items():
             stored = graphs.store(driver, label, make())
             sizes = (len(stored.graph), stored.graph.to_directed().size())

@@ -163,6 +163,11 @@ def check_policy(program: Program, driver: neo4j.Driver, report: Report) -> None
             with refused("`write`.*not granted"):
                 gds.degree_centrality.write(projection, "stray")
             assert_equal(rows(driver, "MATCH (n) RETURN count(n.stray) AS written"), [{"written": 0}])
+        with report.checking("a commit that hides a node ends the user's projections"):
+            stored.native(gds, "earlier")
+            rows(driver, "MATCH (n:Person {key: 1}) SET n.key = $hidden", hidden=LEADERS[0])
+            with refused(ABSENT):
+                rows(restricted, "CALL gds.degree.stream('earlier')")
 
 
 def check(program: Program, report: Report) -> None:
