@@ -1,5 +1,6 @@
 """Runs all parts of the suite. PYTHONPATH must name scripts/."""
 import codecs
+import json
 import pathlib
 import shutil
 import subprocess
@@ -8,8 +9,10 @@ import tempfile
 
 from skips import skip
 
-from .faults import CASE, FAULTS, SET_UP, Fault
-from .folders import Result, check, copy
+from .faults import ADD_VACUOUS, CASE, FAULTS, SET_UP, VACUOUS, Fault
+from .folders import Result, attempt, check, copy
+
+SMALL_CASE = 'graph = "g"\n[[queries]]\nname = "{name}"\nquery = "RETURN 1"\nrows = "[[{expected}]]"\n'
 
 
 def check_fault(program: pathlib.Path, scratch: pathlib.Path, fault: Fault, sound: Result) -> None:
@@ -23,6 +26,40 @@ def check_fault(program: pathlib.Path, scratch: pathlib.Path, fault: Fault, soun
         others = [name for name in sound.passed if name not in fault.fails]
         assert result.passed == others, f"{fault.name}: not all other checks have run: {result}"
     print(f"{fault.name} fails only: {', '.join(fault.fails)}")
+
+
+def check_absent_names(program: pathlib.Path, scratch: pathlib.Path, sound: Result) -> None:
+    """Each name under `absent` excuses that name, and no other."""
+    folder = copy(CASE, scratch)
+    path = folder / "case.toml"
+    unexcused, *others = VACUOUS
+    path.write_bytes(f"absent = {json.dumps(others)}\n".encode() + ADD_VACUOUS(path.read_bytes()))
+    result = check(program, folder)
+    assert list(result.failed) == [unexcused] and {*result.passed} == {*sound.passed, *others}, f"with `absent`: {result}"
+    print("names under `absent` may be missing")
+
+
+def check_no_case_is_passed_over(program: pathlib.Path, scratch: pathlib.Path) -> None:
+    """Beside a case that passes lies one that fails. It has to run, or its file has to be refused."""
+
+    def beside_a_sound_case(file: str) -> subprocess.CompletedProcess[str]:
+        folder = pathlib.Path(tempfile.mkdtemp(dir=scratch))
+        for name, path, expected in (("the sound one", folder / "a/case.toml", 1), ("the other one", folder / file, 2)):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(SMALL_CASE.format(name=name, expected=expected))
+        (folder / "a/settings.toml").write_text("colour = 'blue'\n")
+        (folder / "a/loop").symlink_to(folder)
+        return attempt(program, folder)
+
+    for file in ("b/c/case.toml", "b/c/d/case.toml", "a/inner/case.toml"):
+        done = beside_a_sound_case(file)
+        assert done.returncode == 1 and "the other one" in done.stdout, f"{file} has not run: {done}"
+    for file in ("b/cases.toml", "b/Case.toml", "b/case.toml.txt", "b/c/checks.toml", "a/second.toml", "loose.toml"):
+        done = beside_a_sound_case(file)
+        assert done.returncode == 2 and file in done.stderr, f"{file} is not refused: {done}"
+    done = beside_a_sound_case(".git/case.toml")
+    assert done.returncode == 0, f"a hidden folder is searched: {done}"
+    print("cases in deeper folders run, and files with near names are refused")
 
 
 def check_windows_text(program: pathlib.Path, scratch: pathlib.Path, sound: Result) -> None:
@@ -61,6 +98,8 @@ def main(program: pathlib.Path, scratch: pathlib.Path) -> None:
     assert sound.code == 0 and sound.passed and not sound.failed, f"the case fails without a fault: {sound}"
     for fault in FAULTS:
         check_fault(program, scratch, fault, sound)
+    check_absent_names(program, scratch, sound)
+    check_no_case_is_passed_over(program, scratch)
     check_windows_text(program, scratch, sound)
     check_offline(program, scratch, sound)
 

@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 CASE = "cases/passports"
 SET_UP = "the case can be set up"
+PROOF = "no analyst can read a passport"
 RECEIPT = "the receipt receipts/names.cose replays"
 
 Edit = Callable[[bytes], bytes]
@@ -32,9 +33,35 @@ def replace(old: str, new: str) -> Edit:
     return edit
 
 
+def append(text: str) -> Edit:
+    return lambda content: content + text.encode()
+
+
 def flip_last_bit(content: bytes) -> bytes:
     return content[:-1] + bytes([content[-1] ^ 1])
 
+
+def finds_nothing(query: str) -> str:
+    return f'query = "{query}"\nrows = "[]"'
+
+
+CANNOT_READ = 'role = "statistician"\nalone = true\ncannot = "read"'
+# Checks that hold, but are about a name that the data lacks: that name, and the section and the fields of the check.
+VACUOUS = {
+    "Traveler": ("queries", finds_nothing("MATCH (t:Traveler) RETURN t")),
+    "BOOKED": ("queries", finds_nothing("MATCH ()-[b:BOOKED]->() RETURN b")),
+    "pasport": ("queries", finds_nothing("MATCH (t:Traveller) WHERE t.pasport IS NOT NULL RETURN t")),
+    "citty": ("queries", finds_nothing("MATCH (t:Traveller {citty: 'Riga'}) RETURN t")),
+    "Fair": ("queries", finds_nothing("MATCH (t:Traveller) WHERE EXISTS { (:Fair) } RETURN t")),
+    "Travler": ("queries", finds_nothing("AS OF datetime('2026-01-20T00:00:00Z') MATCH (t:Travler) RETURN t")),
+    "pass": ("queries", 'user = "an_analyst"\n' + finds_nothing("MATCH (t:Traveller) WHERE t.pass IS NOT NULL RETURN t")),
+    "traveller": ("proofs", f'{CANNOT_READ}\nlabel = "traveller"\nproperty = "name"'),
+    "PAID": ("proofs", f'{CANNOT_READ}\ntype = "PAID"\nproperty = "price"'),
+    "Passport": ("proofs", f'{CANNOT_READ}\nlabel = "Traveller"\nproperty = "Passport"'),
+    "rank": ("proofs", f'{CANNOT_READ}\nlabel = "Traveller"\nproperties = "{{rank: 1}}"\nproperty = "name"'),
+}
+# The missing name is also the name of its check.
+ADD_VACUOUS = append("".join(f'\n[[{section}]]\nname = "{name}"\n{fields}\n' for name, (section, fields) in VACUOUS.items()))
 
 FAULTS = [
     Fault(
@@ -54,7 +81,7 @@ FAULTS = [
         "a weakened policy",
         "policy.cypher",
         replace("NODES Traveller TO analyst", "FOR (t:Traveller) WHERE t.id < 100 TO analyst"),
-        {"no analyst can read a passport": "can, for an element that"},
+        {PROOF: "can, for an element that"},
     ),
     Fault(
         "a larger budget",
@@ -77,6 +104,8 @@ FAULTS = [
         {"expected result 3": "Example Boats BV"},
         case="adapters/gleif",
     ),
+    Fault("a misspelt proof", "case.toml", replace('property = "passport"', 'property = "pasport"'), {PROOF: "`pasport`"}),
+    Fault("unknown names", "case.toml", ADD_VACUOUS, {name: f"`{name}`" for name in VACUOUS}),
     Fault("a case file that is not TOML", "case.toml", replace("[[proofs]]", "[[proofs]"), {SET_UP: "case.toml"}),
     Fault("a misspelt section", "case.toml", replace("[[proofs]]", "[[proof]]"), {SET_UP: "unknown field `proof`"}),
 ]

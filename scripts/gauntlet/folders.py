@@ -30,12 +30,18 @@ def copy(case: str, scratch: pathlib.Path) -> pathlib.Path:
     return folder
 
 
-def check(program: pathlib.Path, folder: pathlib.Path, wrapper: Sequence[str] = ()) -> Result:
-    report = folder / "results.xml"
-    command = [*wrapper, str(program), "check", str(folder), "--junit", str(report)]
-    done = subprocess.run(
+def attempt(
+    program: pathlib.Path, folder: pathlib.Path, *options: str, wrapper: Sequence[str] = ()
+) -> subprocess.CompletedProcess[str]:
+    command = [*wrapper, str(program), "check", str(folder), *options]
+    return subprocess.run(
         command, cwd=folder.parent, env=ENVIRONMENT, capture_output=True, text=True, timeout=SECONDS_MAX, check=False
     )
+
+
+def check(program: pathlib.Path, folder: pathlib.Path, wrapper: Sequence[str] = ()) -> Result:
+    report = folder / "results.xml"
+    done = attempt(program, folder, "--junit", str(report), wrapper=wrapper)
     assert report.exists(), f"check exits with {done.returncode} and writes no report:\n{done.stdout}{done.stderr}"
     (suite,) = ElementTree.parse(report).getroot().findall("testsuite")
     passed, failed = [], {}
