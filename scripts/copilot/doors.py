@@ -1,10 +1,12 @@
 """The ways to reach the program: the addresses of a server, and `retrograph mcp` over each transport."""
 import contextlib
 import dataclasses
+import json
 import re
 import subprocess
+import threading
 from collections.abc import AsyncIterator, Iterator
-from typing import Any
+from typing import IO, Any
 
 import httpx2
 from custody.program import ENVIRONMENT, SECONDS_MAX, Program, Row, wait_for
@@ -62,6 +64,46 @@ def listening(program: Program, arguments: list[str]) -> Iterator[str]:
             process.terminate()
             process.wait(SECONDS_MAX)
         finally:
+            process.kill()
+
+
+@dataclasses.dataclass(frozen=True)
+class Lines:
+    """The standard input and output of `retrograph mcp`."""
+
+    requests: IO[bytes]
+    answers: IO[bytes]
+
+    def send(self, line: bytes) -> None:
+        self.requests.write(line + b"\n")
+        self.requests.flush()
+
+    def ask(self, line: bytes) -> Row:
+        self.send(line)
+        answer = self.answers.readline()
+        assert answer, f"no answer to {line!r}"
+        return dict(json.loads(answer))
+
+
+@contextlib.contextmanager
+def raw(program: Program, arguments: list[str]) -> Iterator[Lines]:
+    """Runs `retrograph mcp` and makes the handshake. It has to stop in order when its input ends."""
+    command = [str(program.path), "mcp", *arguments]
+    hello = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "test", "version": "1"}}
+    with subprocess.Popen(command, cwd=program.folder, env=ENVIRONMENT, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdin and process.stdout
+        # The kill ends a read that would wait for ever.
+        watchdog = threading.Timer(SECONDS_MAX, process.kill)
+        watchdog.start()
+        try:
+            lines = Lines(process.stdin, process.stdout)
+            lines.ask(json.dumps({"jsonrpc": "2.0", "id": 0, "method": "initialize", "params": hello}).encode())
+            lines.send(b'{"jsonrpc": "2.0", "method": "notifications/initialized"}')
+            yield lines
+            process.stdin.close()
+            assert process.wait() == 0, f"retrograph mcp exits with {process.returncode}"
+        finally:
+            watchdog.cancel()
             process.kill()
 
 

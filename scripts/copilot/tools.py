@@ -9,10 +9,10 @@ import json
 import stat
 
 import httpx2
-from custody.program import SECONDS_MAX, Program, Row
+from custody.program import SECONDS_MAX, Program, Row, wait_for
 from mcp import MCPError
 
-from .doors import TOKEN_FILE, Door, Session, address, connected, listening, token
+from .doors import TOKEN_FILE, Door, Session, address, connected, listening, raw, token
 
 TRANSPORTS = ("stdio", "http")
 READING_TOOLS = {"get-schema", "read-cypher", "find", "ask", "diff", "explain-change", "check-citation"}
@@ -40,6 +40,34 @@ DENY READ {salary} ON GRAPH films NODES Person TO analyst
 HIDDEN = ("Victor Quill", "98765432")
 YEAR = "MATCH (m:Movie {name: $name}) RETURN m.year AS year"
 QUESTION = "who directed harbour lights"
+ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 1000000) AS b WITH a + b AS c WHERE c % 7 = 0 RETURN count(*)"
+PARSE_ERROR = -32700
+
+OTHER = "payroll"
+ADMINISTRATION = (
+    "CREATE DATABASE stray",
+    f"DROP DATABASE {OTHER}",
+    "CREATE INDEX stray FOR (n:Stray) ON (n.name)",
+    "CALL copilot.drop('director')",
+    f"CALL graph.compare('films', '{OTHER}')",
+    f"CALL graph.fork('{OTHER}', 'stray')",
+    "CALL graph.drop('films')",
+    "CALL graph.retain('films', duration('P1D'))",
+    "CALL backup.create($url)",
+    "CALL `backup`.`create`($url)",
+)
+# Only a server with logins has these.
+ADMINISTRATION_OF_USERS = (
+    "SHOW USERS",
+    "SHOW ROLES",
+    "SHOW PRIVILEGES",
+    "CREATE USER stray SET PASSWORD 'correct horse'",
+    "GRANT ROLE admin TO ana",
+    "DENY TRAVERSE ON GRAPH films NODES Movie TO reader",
+    "CALL access.export()",
+    "CALL policy.list()",
+)
+FORBIDDEN = "a tool may not|is not granted"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,6 +82,10 @@ class Case:
 
 def load(program: Program) -> Case:
     program.run("graph create films")
+    program.run(f"graph create {OTHER}")
+    program.run(f"query {OTHER}", "CREATE (:Salary {amount: 1})")
+    program.run(f"query {OTHER}", f"CREATE ALIAS wages FOR DATABASE {OTHER}")
+    program.run(f"query {OTHER} --receipt other.cose", "MATCH (n:Salary) RETURN n.amount AS wages")
     program.run("query films", FILMS)
     latest = "CALL graph.versions() YIELD version, time RETURN version, toString(time) AS at LIMIT 1"
     [before] = program.rows("query films", latest)
@@ -76,10 +108,11 @@ async def check_listing(session: Session, names: set[str]) -> None:
         assert tool.description and tool.input_schema["type"] == "object", tool
 
 
-async def check_queries(session: Session, case: Case) -> None:
+async def check_queries(session: Session, case: Case, *, is_restricted: bool) -> None:
     schema = await session.call("get-schema")
     assert mentions(schema["nodes"], "Genre") and mentions(schema["relationships"], "HAS_GENRE"), schema
-    assert schema["indexes"] and mentions(schema["questions"], "who directed {Movie}"), schema
+    # A question is listed only for a user who sees all that it reads.
+    assert schema["indexes"] and mentions(schema["questions"], "who directed {Movie}") != is_restricted, schema
     film = {"name": "Harbour Lights"}
     now = await session.call("read-cypher", query=YEAR, params=film)
     assert now["rows"] == [{"year": 1957}] and now["version"] == schema["version"] > case.version, now
@@ -221,8 +254,7 @@ async def check_limits(session: Session) -> None:
     for size, count in ((1500, 2), (5000, 0)):
         cut = await session.call("read-cypher", query="UNWIND [1, 2, 3] AS n RETURN $text AS text", params={"text": "x" * size})
         assert len(cut["rows"]) == count and "bytes" in cut["truncated"], cut
-    endless = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b WITH a + b AS c WHERE c % 7 = 0 RETURN count(*)"
-    await session.refuses("time", "read-cypher", query=endless)
+    await session.refuses("time", "read-cypher", query=ENDLESS)
     assert await session.rows("read-cypher", query="RETURN 1 AS n") == [{"n": 1}]
 
 
@@ -235,21 +267,76 @@ async def check_truncated_write(session: Session) -> None:
     await session.call("write-cypher", query="MATCH (n:Bulk) DELETE n")
 
 
-async def check_no_backups(door: Door) -> None:
-    """An administrator may make a backup in a transaction that only reads, but it writes files."""
-    call = "CALL backup.create($url)"
-    parameters = {"url": door.program.url("backups"), "call": call}
-    async with door.open() as session:
-        for query in (call, "CALL `backup`.`create`($url)", "CALL apoc.cypher.run($call, {url: $url})"):
-            await session.refuses(".", "read-cypher", query=query, params=parameters)
-        assert await session.rows("read-cypher", query="RETURN 'call backup.create' AS text")
-    assert not any((door.program.folder / "backups").iterdir())
+async def check_no_administration(door: Door, statements: tuple[str, ...], place: str) -> None:
+    """The command is started by the owner or an administrator, but its tools only read or edit their own graph."""
+    program = door.program
+    parameters = {"url": program.url("backups")}
+    state = "CALL graph.versions() YIELD version RETURN max(version) AS version"
+    before = program.rows("query system", state)
+    for options, tool in (((), "read-cypher"), (("--write",), "read-cypher"), (("--write",), "write-cypher")):
+        async with door.open(*options) as session:
+            for query in statements:
+                await session.refuses(FORBIDDEN, tool, query=query, params=parameters)
+            for query in (it for it in statements if it.startswith("CALL")):
+                nested = "CALL apoc.cypher.run($call, {url: $url})"
+                await session.refuses(f"{FORBIDDEN}|no procedure", tool, query=nested, params=parameters | {"call": query})
+            for query in (f"USE {OTHER} MATCH (n) RETURN n", "USE system MATCH (n) RETURN n"):
+                await session.refuses("does not exist", tool, query=query)
+            assert [row["name"] for row in await session.rows(tool, query="SHOW DATABASES YIELD name")] == ["films"]
+            for query in ("SHOW RECEIPTS", "SHOW ALIASES FOR DATABASES"):
+                result = await session.call(tool, query=query)
+                assert not mentions(result, "wages"), f"{query} tells of another graph: {result}"
+            assert await session.rows(tool, query="RETURN 'call backup.create' AS text")
+    assert program.rows("query system", state) == before and not any((program.folder / "backups").iterdir())
+    refusal = program.attempt("mcp system")
+    assert refusal.returncode == 2 and "not offered to tools" in refusal.stderr, refusal
+    print(f"mcp: no tool administers or sees another graph {place}")
+
+
+async def check_cancellation(door: Door) -> None:
+    """A write that is given up ends. It would run for hours, and the server shows it until then."""
+    running = "SHOW TRANSACTIONS YIELD currentQuery WHERE currentQuery STARTS WITH 'CREATE (:Stray)' RETURN currentQuery"
+
+    async def wait_until(what: str, count: int) -> None:
+        await asyncio.to_thread(wait_for, what, lambda: len(door.program.rows("query films", running)) == count)
+
+    async with door.open("--write", "--timeout", "1h") as session:
+        call = asyncio.create_task(session.call("write-cypher", query=f"CREATE (:Stray) WITH 1 AS one {ENDLESS}"))
+        await wait_until("the write to begin", 1)
+        call.cancel()
+        await wait_until("the cancelled write to end", 0)
+        assert await session.rows("read-cypher", query="MATCH (n:Stray) RETURN n") == []
+    print(f"mcp: a cancelled call ends its statement over {door.transport}")
+
+
+def check_lines(program: Program, arguments: list[str]) -> None:
+    """The SDK sends only JSON, and hides when a cancelled call ends, so these lines are written directly."""
+
+    def call(number: int, query: str, value: str = "1") -> str:
+        request = {"name": "write-cypher", "arguments": {"query": query, "params": {"value": "VALUE"}}}
+        return json.dumps({"jsonrpc": "2.0", "id": number, "method": "tools/call", "params": request}).replace('"VALUE"', value)
+
+    with raw(program, [*arguments, "--write", "--timeout", "1h"]) as lines:
+        for line, number in (
+            (call(1, "RETURN 1")[:-9].encode(), 1),
+            (call(2, "RETURN $value", "[" * 200 + "]" * 200).encode(), 2),
+            (call(3, "RETURN 'Xl'").encode().replace(b"X", b"\xd6"), 3),
+            (b'{"id": "four", "method": tools/list}', "four"),
+            (b"hello", None),
+        ):
+            answer = lines.ask(line)
+            assert (answer["id"], answer["error"]["code"]) == (number, PARSE_ERROR), (line, answer)
+        lines.send(call(5, f"CREATE (:Stray) WITH 1 AS one {ENDLESS}").encode())
+        assert lines.ask(call(6, "RETURN 1 AS n").encode())["result"]["structuredContent"]["rows"] == [{"n": 1}]
+        lines.send(b'{"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 5}}')
+    assert program.rows("query films", "MATCH (n:Stray) RETURN n") == []
+    print("mcp: a line that is no JSON gets an error under its id, and a cancelled write leaves nothing")
 
 
 async def check_door(door: Door, case: Case, *, is_restricted: bool) -> None:
     async with door.open() as session:
         await check_listing(session, READING_TOOLS)
-        await check_queries(session, case)
+        await check_queries(session, case, is_restricted=is_restricted)
         await check_history(session, case)
         await check_answers(session, case)
         await check_wrong_arguments(session)
@@ -288,10 +375,13 @@ def check(program: Program) -> None:
     for transport in TRANSPORTS:
         asyncio.run(check_door(Door(program, transport, local), case, is_restricted=False))
     asyncio.run(check_token(program, local))
+    asyncio.run(check_no_administration(Door(program, "stdio", local), ADMINISTRATION, "on a data directory"))
+    check_lines(program, local)
     with program.serving():
         program.run("query films", POLICY)
         (program.folder / "ana.credential").write_text("ana:correct horse\n")
         remote = ["films", "--server", f"http://{address(program, 'grpc')}", "--credential", "ana.credential"]
         for transport in TRANSPORTS:
             asyncio.run(check_door(Door(program, transport, remote), case, is_restricted=True))
-        asyncio.run(check_no_backups(Door(program, "stdio", local)))
+            asyncio.run(check_cancellation(Door(program, transport, local)))
+        asyncio.run(check_no_administration(Door(program, "stdio", local), ADMINISTRATION + ADMINISTRATION_OF_USERS, "beside a server"))
