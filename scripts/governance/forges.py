@@ -63,6 +63,9 @@ class Mock:
         return status, "application/json", json.dumps(body).encode()
 
     def serve_git(self, request: Request, url: urllib.parse.SplitResult) -> Answer:
+        # GitLab redirects such a request, and git is not allowed to follow.
+        if ".git/" not in url.path:
+            return 301, "text/plain", b""
         variables = {
             "GIT_PROJECT_ROOT": str(self.folder), "GIT_HTTP_EXPORT_ALL": "1", "REMOTE_USER": "robot", "PATH_INFO": url.path,
             "QUERY_STRING": url.query, "REQUEST_METHOD": request.method, "CONTENT_TYPE": request.headers.get("content-type", ""),
@@ -108,7 +111,7 @@ def check(program: Program, report: Report, tools: Tools) -> None:
 
 def a_request_is_opened_once_updated_and_closed(site: Site, kind: str) -> None:
     program, mock = site.program, Mock(site.program.folder / kind, DIALECTS[kind])
-    work = mock.folder / mock.dialect.repository
+    work = mock.folder / f"{mock.dialect.repository}.git"
     (work / FILE).parent.mkdir(parents=True)
     (work / FILE).write_text(program.run("access export"))
     for words in "init -b main", "add .", f"-c user.name=Owner -c user.email={EMAIL} commit -m Begin":
