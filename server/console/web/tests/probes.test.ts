@@ -1,4 +1,4 @@
-// The console's own statements cause no denials, in the browser against a real server.
+// The console's own statements cause no denials and no use, in the browser against a real server.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -25,9 +25,11 @@ async function createTenant(name: string, actions: string[]): Promise<Parameters
   return { as, path: link(name) };
 }
 
-async function usageOf(tenant: string): Promise<{ failed?: bigint; denied?: bigint }> {
+type Usage = Partial<Record<'queries' | 'failed' | 'denied', bigint>>;
+
+async function usageOf(tenant: string): Promise<Usage> {
   const totals = `CALL usage.totals('2000-01-01T00:00Z', '3000-01-01T00:00Z', 'total', '${tenant}')`;
-  return (await administer<{ failed: bigint; denied: bigint }>(totals))[0] ?? {};
+  return (await administer<Usage>(totals))[0] ?? {};
 }
 
 async function visitPages(page: Page): Promise<void> {
@@ -75,7 +77,7 @@ for (const [name, actions] of Object.entries({
   });
 }
 
-test('the rights are asked for once', async (t) => {
+test('the rights are asked for once, and the pages do not count as use', async (t) => {
   const options = await createTenant('visitors', ['read']);
   const page = await open(t, options);
   await page.getByRole('heading', { name: 'What is in visitors' }).waitFor();
@@ -86,6 +88,11 @@ test('the rights are asked for once', async (t) => {
     sent.filter((body) => /user\.grants|EXPLAIN/.test(body)),
     [],
   );
+
+  // Once this mistake is in the record, so is all that came before it.
+  await assert.rejects(server.run('RETURN (', {}, { graph: 'visitors', as: options?.as }));
+  await eventually(async () => (await usageOf('visitors')).failed, 1n);
+  assert.equal((await usageOf('visitors')).queries, 1n, 'a statement is missing in probes.txt');
 });
 
 test('a user whom only a privilege lets read still sees the schema', async (t) => {
