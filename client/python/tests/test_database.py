@@ -6,8 +6,10 @@
 import contextlib
 import dataclasses
 import datetime as dt
+import json
 import pickle
 import subprocess
+import time
 from pathlib import Path
 from typing import Any
 
@@ -149,6 +151,44 @@ def test_a_write_conflict_is_transient(db: Database) -> None:
         db.query("case", "MATCH (c) SET c.n = c.n + 1")
         transaction.query("MATCH (c) SET c.n = c.n + 1")
     assert raised.value.is_transient
+
+
+def test_the_graph_system_is_read_but_not_written(db: Database) -> None:
+    everything = "MATCH (n) RETURN labels(n), properties(n)"
+    before = db.query("system", everything)
+    assert before.rows
+    for text in ("CREATE (:Stray)", "MATCH (n) SET n.name = 'x'", "MATCH (n) DETACH DELETE n", "CREATE INDEX FOR (n:X) ON (n.a)"):
+        with pytest.raises(retrograph.QueryError, match="only read"):
+            db.query("system", text)
+        with pytest.raises(retrograph.QueryError, match="only read"), db.transaction("system") as transaction:
+            transaction.query(text)
+    with pytest.raises(retrograph.QueryError, match="only read"):
+        db.load_nodes("system", [{"name": "x"}], "Stray")
+    after = db.query("system", everything)
+    assert (after.version, after.rows) == (before.version, before.rows)
+
+
+def test_retention_applies_to_a_graph_that_nobody_asks_for(data: Path, program: str) -> None:
+    def command(*arguments: str) -> str:
+        return subprocess.check_output([program, *arguments, "--data", data], text=True, cwd=data.parent)
+
+    def oldest() -> int:
+        return int(json.loads(command("query", "case", "CALL graph.retention()", "--output", "json"))["oldestVersion"])
+
+    command("graph", "create", "case")
+    command("retention", "set", "case", "--keep", "5d")
+    (data.parent / "old.csv").write_text("id:ID,:TIME\na,2020-01-01T00:00:00Z\nb,2020-02-01T00:00:00Z\n")
+    command("import", "csv", "old.csv", "--graph", "case", "--history")
+    assert oldest() == 0
+    # History is deleted in the background, and a query would open the graph, so the command looks in between.
+    for attempt in range(10):
+        with retrograph.open(data):
+            time.sleep(0.05 * 2**attempt)
+        if oldest():
+            break
+    assert oldest() == 2
+    with retrograph.open(data) as db:
+        assert count(db) == 2
 
 
 def test_a_receipt_is_verified_here_and_by_the_command(db: Database, data: Path, program: str, tmp_path: Path) -> None:
