@@ -98,7 +98,9 @@ def check_a_column_of_decimals_has_one_type(importer: Importer) -> None:
     }
     pq.write_table(pa.table(columns), importer.folder / "t.parquet", row_group_size=1)
     rows = [{"amount": float(it), "amounts": [float(it)], "account": str(n)} for it, n in zip(amounts, (1, 2, 10**30), strict=True)]
-    importer.load("parquet t.parquet --label T").equals(nodes("T", rows))
+    done, _ = importer.measured("parquet t.parquet --label T")
+    assert done.returncode == 0 and "`amount` becomes floats, which round 1 value" in done.stderr, done
+    importer.graph().equals(nodes("T", rows))
     importer.load("parquet t.parquet --label T --column amount:string")
     texts = importer.program.rows(f"query g{importer.count}", "MATCH (t:T) RETURN t.amount AS amount ORDER BY amount")
     assert [Decimal(it["amount"]) for it in texts] == amounts, texts
