@@ -155,8 +155,8 @@ impl Release {
 
     /// Records a new release with the next number.
     pub(crate) fn create(records: &Records<'_>, fields: Vec<Field>) -> Result<Self, QueryError> {
-        let text = "OPTIONAL MATCH (old:Release) WITH count(old) + 1 AS number CREATE (r:Release) SET r = $fields, r.number = number, \
-                    r.candidateName = left(r.name, 44) + '-r' + number, r.baselineName = left(r.name, 44) + '-r' + number + '-base' \
+        let text = "OPTIONAL MATCH (old:Release) WITH count(old) + 1 AS number CREATE (r:Release) SET r = $fields, r.number = number \
+                    SET r.candidateName = left(r.name, 44) + '-r' + number, r.baselineName = left(r.name, 44) + '-r' + number + '-base' \
                     RETURN properties(r)";
         Self::only(records.run(text, [("fields", Value::map(fields))])?)
     }

@@ -117,3 +117,19 @@ fn a_change_that_is_wrong_leaves_nothing_behind() {
     root.does(&[&start(DOUBLE), "CALL release.remove('shop')"]);
     assert_eq!(root.sees(GRAPHS), "blue; g");
 }
+
+#[test]
+fn a_graph_that_an_interrupted_switch_has_frozen_takes_commits_again() {
+    let (fixture, mut root, mut ana) = server();
+    root.sees(&start(DOUBLE));
+    let interrupt = "MATCH (r:Release), (g:Graph {name: 'blue'}) SET r.state = 'promoting', r.way = 'alias', g.frozen = 'a switch'";
+    let by = retrograph_graph::CommitInfo::default();
+    fixture
+        .database
+        .change_records(&by, |records| records.run(interrupt, []))
+        .unwrap();
+    retrograph_release::thaw_abandoned(&fixture.database).unwrap();
+    assert_eq!(root.sees("CALL release.list() YIELD state"), "rehearsed");
+    root.on("blue").sees("CREATE (:Note)");
+    assert_eq!(ana.sees(TOTAL), "2100");
+}
