@@ -69,6 +69,8 @@ pub struct Report {
     pub findings: Vec<Finding>,
     /// Queries compared.
     pub queries: u64,
+    /// Those of them that were also compared under several plans, as for a receipt.
+    pub stated: u64,
     /// Graphs made.
     pub worlds: u64,
     /// The time spent on making graphs, in all.
@@ -320,6 +322,7 @@ fn one(
         }
     }
     report.count(&verdict, world);
+    report.stated += std::mem::take(&mut world.stated);
     for rule in std::mem::take(&mut world.applied).iter() {
         *report.applied.entry(rule).or_default() += 1;
     }

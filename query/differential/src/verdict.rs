@@ -51,6 +51,8 @@ pub enum Kind {
     Panic,
     /// Two ways to ask the same give different rows.
     Equivalence,
+    /// The answer of a receipt depends on the plan.
+    Plan,
 }
 
 /// A difference.

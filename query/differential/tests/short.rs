@@ -15,6 +15,7 @@ fn engine_and_reference_agree() {
     assert!(report.findings.is_empty(), "{report}");
     // A run that compares nothing proves nothing.
     assert!(report.of("same rows: ") > 450, "{report}");
+    assert!(report.stated > 100, "{report}");
     assert!(report.forms.values().all(|count| *count >= 10), "{report}");
     assert!(report.applied.len() > Rule::ALL.len() / 2, "{report}");
 }

@@ -12,8 +12,9 @@ use anyhow::{Context as _, anyhow, bail};
 use compare::{sorted, writes};
 use retrograph_cypher::ast::StatementBody;
 use retrograph_cypher::parse;
+use retrograph_engine::rules::Stress;
 use retrograph_engine::{
-    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, RuleSet,
+    Collected, Engine, EngineSettings, OpenTransaction, Parameters, QueryError, Rule, RuleSet,
     RuleSettings, RunOptions, RuntimeKind, SpillSpace,
 };
 use retrograph_graph::clock::{Clock, ManualClock};
@@ -114,6 +115,10 @@ pub struct World {
     returns: bool,
     /// The rules that have applied since the caller last took them.
     pub applied: RuleSet,
+    /// How many queries were compared with themselves as for a receipt.
+    pub stated: u64,
+    /// Whether queries are asked as for a receipt.
+    is_stated: bool,
     /// The time that the engine took.
     pub engine_time: Duration,
     /// The time that the reference took.
@@ -139,6 +144,8 @@ impl World {
             instants: Instants::from([(FIRST_INSTANT, Arc::clone(&latest))]),
             valid: Timelines::new(),
             applied: RuleSet::default(),
+            stated: 0,
+            is_stated: false,
             latest,
             parameters,
             commits: Vec::new(),
@@ -281,7 +288,10 @@ impl World {
         let place = self.engine(rules);
         let engine = &self.engines[place].1;
         let mut rows = Collected::default();
-        let options = RunOptions::default();
+        let options = RunOptions {
+            is_stated: self.is_stated,
+            ..RunOptions::default()
+        };
         let run = AssertUnwindSafe(|| match transaction {
             Some(transaction) => {
                 engine.run_in(transaction, text, &self.parameters, &options, &mut rows)
@@ -378,7 +388,44 @@ impl World {
         }
         let found = self.ask(text, rules, None);
         self.note(&found);
-        Ok(self.compare(&statement, &found, &graph, answer, None)?.0)
+        let verdict = self.compare(&statement, &found, &graph, answer, None)?.0;
+        let may_show_order = verdict == Verdict::Open
+            || verdict == Verdict::Same
+                && ["collect", "LIMIT", "SKIP"]
+                    .iter()
+                    .any(|it| text.contains(it));
+        Ok(may_show_order
+            .then(|| self.compare_stated(text, rules))
+            .flatten()
+            .unwrap_or(verdict))
+    }
+
+    /// Asks a query as for a receipt: with the default rules, with others, and with neither rules nor indexes. The answers must be
+    /// the same, also where the language leaves them open; gives what differs.
+    fn compare_stated(&mut self, text: &str, rules: RuleSettings) -> Option<Verdict> {
+        let bare = RuleSettings {
+            disabled: Rule::ALL.iter().copied().collect(),
+            stress: Stress {
+                hides_indexes: true,
+                ..Stress::default()
+            },
+        };
+        self.is_stated = true;
+        let found = [RuleSettings::default(), rules, bare].map(|rules| self.ask(text, rules, None));
+        self.is_stated = false;
+        // A receipt states its rows as a bag.
+        let mut bags = found
+            .iter()
+            .filter(|found| matches!(found, Found::Rows(_)))
+            .map(|found| {
+                let mut rows = found.sequence();
+                rows.sort_unstable();
+                rows
+            });
+        let first = bags.next()?;
+        self.stated += 1;
+        let other = bags.find(|other| *other != first)?;
+        Some(different(Kind::Plan, first.join("\n"), other.join("\n")))
     }
 
     /// Asks a query that was compared before with other rules, and compares if that gives another
