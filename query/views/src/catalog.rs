@@ -94,6 +94,7 @@ pub(crate) struct Catalog {
     /// Every view that is in memory, with its group. A definition that is loaded takes over the rows of an equal one.
     alive: Mutex<Vec<(u64, Weak<View>)>>,
     quotas: Mutex<HashMap<Arc<str>, Weak<Quota>>>,
+    pub tickets: std::sync::OnceLock<Arc<dyn retrograph_engine::Tickets>>,
 }
 
 impl ViewCatalog for Catalog {
@@ -111,6 +112,7 @@ impl Catalog {
             loaded: RwLock::default(),
             alive: Mutex::default(),
             quotas: Mutex::default(),
+            tickets: std::sync::OnceLock::new(),
         }
     }
 
@@ -274,7 +276,7 @@ impl Catalog {
         let quota = quotas
             .get(tenant)
             .and_then(Weak::upgrade)
-            .unwrap_or_else(|| Arc::new(Quota::new(tenant.clone())));
+            .unwrap_or_else(|| Arc::new(Quota::new(tenant.clone(), self.tickets.get().cloned())));
         quotas.insert(tenant.clone(), Arc::downgrade(&quota));
         let cap = match cap {
             Value::Int(bytes) => usize::try_from(*bytes).unwrap_or(0),

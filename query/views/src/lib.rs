@@ -50,6 +50,11 @@ impl Views {
         Self { catalog }
     }
 
+    /// Counts the memory of builds with these tickets. It must be called before the first statement.
+    pub fn count_memory_with(&self, tickets: Arc<dyn retrograph_engine::Tickets>) {
+        self.catalog.tickets.get_or_init(|| tickets);
+    }
+
     /// The name of the graph, the name of the view, and the statistics of each view on this member.
     #[must_use]
     pub fn statistics(&self) -> Vec<(Arc<str>, Arc<str>, Statistics)> {

@@ -273,6 +273,7 @@ fn build(call: &Call<'_, '_>, view: &View) -> Result<(), QueryError> {
         cancel: ending.cancel.unwrap_or_default(),
         deadline,
         memory_bytes_max: view.quota.working_bytes(),
+        tickets: view.quota.tickets.clone(),
     };
     let Some((mut stored, moment)) = view
         .lock(&runner, Effort::Build)

@@ -3,12 +3,16 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use retrograph_engine::Tickets;
+
 /// The cap of a tenant that has no limit `viewBytes`.
 pub(crate) const DEFAULT_CAP: usize = 256 << 20;
 
 pub(crate) struct Quota {
     pub tenant: Arc<str>,
     pub cap: AtomicUsize,
+    /// Counts the memory of upkeep against that of all queries, at a server.
+    pub tickets: Option<Arc<dyn Tickets>>,
     used: AtomicUsize,
 }
 
@@ -23,9 +27,10 @@ pub(crate) struct OverCap {
 }
 
 impl Quota {
-    pub const fn new(tenant: Arc<str>) -> Self {
+    pub const fn new(tenant: Arc<str>, tickets: Option<Arc<dyn Tickets>>) -> Self {
         Self {
             tenant,
+            tickets,
             cap: AtomicUsize::new(DEFAULT_CAP),
             used: AtomicUsize::new(0),
         }

@@ -45,6 +45,7 @@ impl ViewSource for Source {
             // The other half is left for the query's own plan.
             deadline: request.timeout.map(|timeout| Instant::now() + timeout / 2),
             memory_bytes_max: view.quota.working_bytes(),
+            tickets: view.quota.tickets.clone(),
         };
         let effort = if self.needs_all && !read.is_dated() {
             Effort::Build

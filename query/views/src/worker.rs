@@ -89,6 +89,7 @@ fn run((view, graph): &Task, engine: &Engine, stop: &CancelToken) {
             cancel: stop.clone(),
             deadline: Some(began + BUILD_TIME_MAX),
             memory_bytes_max: view.quota.working_bytes(),
+            tickets: view.quota.tickets.clone(),
         };
         if let Some(mut stored) = view.lock(&runner, Effort::Build)
             && let Some(moment) = Moment::of(&graph.read_latest())

@@ -138,6 +138,33 @@ impl Tickets for Client {
     }
 }
 
+/// The builds of views. They count against the memory of all queries. They take no turn, because the query that waits for a
+/// build may hold the last one.
+#[derive(Debug)]
+pub(crate) struct Upkeep(pub Arc<Admission>);
+
+impl Tickets for Upkeep {
+    fn ticket(&self) -> Result<Arc<Ticket>, QueryError> {
+        let name = Arc::<str>::from("(views)");
+        let requester = Requester {
+            tenant: Arc::clone(&name),
+            quota: Arc::clone(&name),
+            user: name,
+            tenant_limits: Arc::default(),
+            user_limits: Arc::default(),
+        };
+        Ok(Ticket::new(&self.0, requester))
+    }
+
+    fn runs_at_once(&self, _: &str) -> bool {
+        true
+    }
+
+    fn takes_turns(&self) -> bool {
+        false
+    }
+}
+
 /// How many rows a statement of the console may read and return without counting as use.
 const FREE_ROWS_MAX: u64 = 50_000;
 

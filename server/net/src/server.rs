@@ -356,6 +356,9 @@ impl Server {
             },
         );
         let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
+        views.count_memory_with(Arc::new(crate::admission::Upkeep(Arc::clone(
+            &turns.admission,
+        ))));
         let shared = Arc::new(Shared {
             database,
             access: options.access,

@@ -27,6 +27,11 @@ pub trait Tickets: Debug + Send + Sync {
     /// Whether a statement that does nothing but call a procedure or listing, and choose among its rows, runs
     /// without waiting.
     fn runs_at_once(&self, procedure: &str) -> bool;
+
+    /// Whether any statement waits for a turn. If none does, the tickets only count memory.
+    fn takes_turns(&self) -> bool {
+        true
+    }
 }
 
 /// Waits until a statement may run; the limits are then those of its caller as well.
@@ -36,10 +41,11 @@ pub(crate) fn begin(
     prepared: &Prepared,
 ) -> Result<Arc<Ticket>, QueryError> {
     let ticket = tickets.ticket()?;
-    if prepared
-        .plan
-        .only_call()
-        .is_some_and(|procedure| tickets.runs_at_once(procedure))
+    if !tickets.takes_turns()
+        || prepared
+            .plan
+            .only_call()
+            .is_some_and(|procedure| tickets.runs_at_once(procedure))
     {
         ticket.begin_at_once();
     } else {

@@ -59,6 +59,7 @@ pub(crate) struct Runner<'r> {
     pub cancel: CancelToken,
     pub deadline: Option<Instant>,
     pub memory_bytes_max: usize,
+    pub tickets: Option<Arc<dyn retrograph_engine::Tickets>>,
 }
 
 impl Runner<'_> {
@@ -87,6 +88,7 @@ impl Runner<'_> {
                 .deadline
                 .map(|deadline| deadline.saturating_duration_since(Instant::now())),
             memory_bytes_max: Some(self.memory_bytes_max),
+            tickets: self.tickets.clone(),
             subjects: Some(Arc::clone(&trace)),
             ..RunOptions::default()
         };

@@ -38,6 +38,9 @@ const INDEX_ROW_BYTES: u64 = 128;
 /// For how long a replaced page is kept that nobody reads, at least.
 const REPLACED_TIME: Duration = Duration::from_secs(1);
 
+/// How often the pages are counted anew. Commits add to their deltas, and reads give them sketches, without counting either.
+const RECOUNT_TIME: Duration = Duration::from_secs(2);
+
 /// Where a page that is not in memory is to be had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
@@ -170,7 +173,12 @@ impl Shared {
     fn run(&self) {
         // When replaced pages are looked at, if there may be any.
         let mut look: Option<Instant> = None;
+        // When the pages are counted anew, if there are any.
+        let mut recount: Option<Instant> = None;
         loop {
+            if recount.is_some_and(|recount| recount <= Instant::now()) {
+                recount = self.recount().then(|| Instant::now() + RECOUNT_TIME);
+            }
             if look.is_some_and(|look| look <= Instant::now()) {
                 look = self
                     .forget_replaced()
@@ -182,8 +190,8 @@ impl Shared {
             }
             let request = requests.queue.pop_front().map(Ok);
             let Some(request) = request.or_else(|| requests.take_later().map(Err)) else {
-                match look {
-                    Some(look) => _ = self.wake.wait_until(&mut requests, look),
+                match look.into_iter().chain(recount).min() {
+                    Some(next) => _ = self.wake.wait_until(&mut requests, next),
                     None => self.wake.wait(&mut requests),
                 }
                 continue;
@@ -195,7 +203,18 @@ impl Shared {
                 Err(task) => self.perform(&task),
             };
             look.get_or_insert_with(|| Instant::now() + REPLACED_TIME);
+            recount.get_or_insert_with(|| Instant::now() + RECOUNT_TIME);
         }
+    }
+
+    /// Counts the pages with what they have gained, and lets go of some if they no longer fit. Returns whether there are any.
+    fn recount(&self) -> bool {
+        let before = self.bytes();
+        self.usage(|_, _| {});
+        if self.bytes() > before {
+            self.options.memory.built();
+        }
+        self.bytes() > 0
     }
 
     /// Does what was taken from the list of what is to be built later.

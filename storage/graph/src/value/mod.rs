@@ -190,10 +190,14 @@ impl Value {
             Self::List(items) => {
                 16 + size_of_val(&items[..]) + items.iter().map(Self::heap_bytes).sum::<usize>()
             }
-            Self::Map(map) => map
-                .iter()
-                .map(|(key, value)| 72 + key.len() + value.heap_bytes())
-                .sum(),
+            Self::Map(map) => {
+                // A node of a B-tree has room for 11 entries, however few it holds.
+                let nodes = map.len().div_ceil(11) * (16 + 11 * size_of::<(Arc<str>, Self)>());
+                let entries = map
+                    .iter()
+                    .map(|(key, value)| 16 + key.len() + value.heap_bytes());
+                48 + nodes + entries.sum::<usize>()
+            }
             Self::Path(path) => 64 + path.nodes.len() * 8 + path.relationships.len() * 16,
             Self::DateTime(_) | Self::Duration(_) | Self::Point(_) => 48,
             Self::Sealed(sealed) => 64 + sealed.ciphertext.len(),

@@ -82,7 +82,7 @@ pub(crate) struct Usage {
 
 /// A directory, whatever its pages are.
 pub(crate) trait AnyDirectory {
-    /// Bytes of all pages. Deltas that grew since are counted when the page is replaced.
+    /// Bytes of all pages. What a delta has gained is counted by the next [visit](Self::usage).
     fn bytes(&self) -> usize;
 
     /// Visits the slots that have pages. Counts them anew.
