@@ -259,7 +259,7 @@ impl Lexer<'_> {
                 }
                 Some(b'/') if self.peek(1) == Some(b'/') => {
                     let rest = &self.bytes[self.position..];
-                    let length = rest.iter().position(|&byte| byte == b'\n');
+                    let length = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
                     self.position += length.unwrap_or(rest.len());
                 }
                 Some(b'/') if self.peek(1) == Some(b'*') => {
