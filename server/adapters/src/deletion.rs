@@ -61,10 +61,14 @@ impl TryFrom<toml::Value> for DeletionsMax {
     }
 }
 
-/// For each statement of a deletion, a query of who wrote the elements that the statement would delete or change.
+/// For each statement of a deletion, a query of who wrote the elements that the statement would delete or change. An
+/// element that another feed has written to is that feed's, too.
 pub(crate) fn owner_queries(script: &str) -> Vec<String> {
     let (of_feed, of_stream) = (is_of_feed("commit"), is_of_stream("commit"));
-    let is_later_own = is_of_stream("later");
+    let (is_later_own, is_of_other_feed) = (
+        is_of_stream("later"),
+        crate::mapping::is_of_other_feed("other"),
+    );
     let query = |statement| {
         let (reading, targets) = targets_of(statement)?;
         Some(format!(
@@ -76,7 +80,8 @@ pub(crate) fn owner_queries(script: &str) -> Vec<String> {
              RETURN place, element IS :: NODE AS isNode, commit.time.epochMillis AS createdAt,
                CASE WHEN {of_stream} THEN true
                     WHEN {of_feed} THEN EXISTS {{ CALL graph.history(element) YIELD commit AS later WHERE {is_later_own} RETURN 1 }}
-                    ELSE false END AS isOwn"
+                    ELSE false END
+               AND NOT EXISTS {{ CALL graph.history(element) YIELD commit AS other WHERE {is_of_other_feed} RETURN 1 }} AS isOwn"
         ))
     };
     split_statements(script)

@@ -71,6 +71,14 @@ pub(crate) fn is_of_feed(commit: &str) -> String {
     format!("{commit}.source + ':' STARTS WITH $source")
 }
 
+/// The condition that a commit was made by another adapter or tap.
+pub(crate) fn is_of_other_feed(commit: &str) -> String {
+    format!(
+        "{commit}.activity CONTAINS '{STREAM_MARK}' AND NOT ({})",
+        is_of_feed(commit)
+    )
+}
+
 /// The condition that a commit was made by this stream. Stored commits that name no stream count for every stream of their feed.
 pub(crate) fn is_of_stream(commit: &str) -> String {
     format!(

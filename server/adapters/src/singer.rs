@@ -13,11 +13,11 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 use retrograph_graph::value::{Map, Value};
-use retrograph_ingest::parse_text;
 use retrograph_ingest::records::Record;
 
 use serde::de::IgnoredAny;
 
+use crate::fields::FieldType;
 use crate::job::{activate, active_version};
 use crate::mapping::{KeyHash, Mapping, constraint};
 use crate::writer::{BATCH_BYTES_MAX, Origin, Pending, Writer};
@@ -44,7 +44,7 @@ struct Stream {
     /// The feed and the stream, under which the graph records the active version.
     identity: String,
     /// The fields whose texts are dates or instants, with the name of their type.
-    temporal: Vec<(Arc<str>, &'static str)>,
+    temporal: Vec<(Arc<str>, FieldType)>,
     /// Whether the tap sends only what has changed.
     is_incremental: bool,
     /// Whether its records would be duplicated by the next run, and the user has not accepted that.
@@ -423,14 +423,14 @@ impl Feed<'_> {
 }
 
 /// The type of a field whose schema, or one of its alternatives, has the format of a date or an instant.
-fn temporal_type(schema: &Value) -> Option<&'static str> {
+fn temporal_type(schema: &Value) -> Option<FieldType> {
     match (
         text_of(member(schema, "format")),
         member(schema, "anyOf"),
         member(schema, "oneOf"),
     ) {
-        ("date-time", ..) => Some("datetime"),
-        ("date", ..) => Some("date"),
+        ("date-time", ..) => Some(FieldType::DateTime),
+        ("date", ..) => Some(FieldType::Date),
         (_, Value::List(alternatives), _) | (_, _, Value::List(alternatives)) => {
             alternatives.iter().find_map(temporal_type)
         }
@@ -438,14 +438,23 @@ fn temporal_type(schema: &Value) -> Option<&'static str> {
     }
 }
 
-/// Removes the fields that differ with each extraction, and gives dates their type. A text that is no date stays a text.
+/// Removes the fields that differ with each extraction, and gives dates their type. A value gets no day, time or zone that it
+/// lacks, and a text that is no whole date stays a text.
 fn clean(fields: &mut Map, stream: &Stream) {
     let is_key = |name: &str| stream.mapping.key.iter().any(|field| field == name);
     fields.retain(|name, _| !name.starts_with("_sdc_") || is_key(name));
     for (name, kind) in &stream.temporal {
         if let Some(field) = fields.get_mut(name)
             && let Value::String(text) = field
-            && let Ok(typed) = parse_text(kind, text)
+            && !text.is_empty()
+            && let Some(typed) = [
+                *kind,
+                FieldType::LocalDateTime,
+                FieldType::DateTime,
+                FieldType::Date,
+            ]
+            .iter()
+            .find_map(|it| it.convert(field))
         {
             *field = typed;
         }

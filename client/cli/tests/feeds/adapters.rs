@@ -144,8 +144,8 @@ fn a_record_that_does_not_fit_is_a_reject_and_a_stopped_run_is_resumed() {
     );
 }
 
-#[test]
-fn what_a_complete_input_lacks_is_deleted_unless_the_input_is_empty_or_has_a_gap() {
+/// With the adapter `firms`, whose input is complete.
+fn deleting() -> Retrograph {
     let retrograph = scaffolded();
     retrograph.file(
         "firms/delete.cypher",
@@ -157,6 +157,98 @@ fn what_a_complete_input_lacks_is_deleted_unless_the_input_is_empty_or_has_a_gap
         "flatten = true",
         "complete = true\ndeletion = 'delete.cypher'\nlisting = 'list.cypher'",
     );
+    retrograph
+}
+
+/// An input with so many firms.
+fn firms(count: u32) -> String {
+    let lines = (1..=count).map(|number| format!("Firm {number},f{number},,2001-02-03,{number}\n"));
+    String::from_iter(
+        ["name,code,parent_code,founded,staff\n".to_owned()]
+            .into_iter()
+            .chain(lines),
+    )
+}
+
+const COUNT: &str = "MATCH (n:Firm) RETURN count(n)";
+
+#[test]
+fn an_input_that_was_cut_off_deletes_nothing_until_that_is_allowed() {
+    let retrograph = deleting();
+    run(&retrograph, &firms(200), &[]).success();
+    let stopped = run(&retrograph, &firms(30), &[]);
+    assert!(
+        stopped.code != 0 && stopped.err.contains("170") && stopped.err.contains("--deletions-max"),
+        "{stopped:?}"
+    );
+    assert_eq!(rows(&retrograph, COUNT), "200");
+    run(&retrograph, &firms(190), &[]).success();
+    assert_eq!(rows(&retrograph, COUNT), "190");
+    run(&retrograph, &firms(30), &["--deletions-max", "90%"]).success();
+    assert_eq!(rows(&retrograph, COUNT), "30");
+}
+
+#[test]
+fn a_run_deletes_and_withdraws_only_what_its_stream_has_written() {
+    let retrograph = deleting();
+    run(&retrograph, SAMPLE, &[]).success();
+    let by_hand = "CREATE (:Firm {code: 'mine'}) WITH 1 AS made MATCH (e:Firm {code: 'e'}), (s:Firm {code: 's'}) \
+                   SET e.note = 'checked' CREATE (e)-[:PARENT_CODE]->(s)";
+    retrograph.query(by_hand).success();
+    run(
+        &retrograph,
+        &SAMPLE.replace("East,e,n,2003-04-05,30", "East,e,,2003-04-05,"),
+        &[],
+    )
+    .success();
+    assert_eq!(rows(&retrograph, COUNT), "4");
+    assert_eq!(
+        rows(
+            &retrograph,
+            "MATCH (e {code: 'e'})-->(p) RETURN e.note, e.staff, e.parent_code, p.code"
+        ),
+        "checked,,,s"
+    );
+    run(&retrograph, SAMPLE, &["--adopt"]).success();
+    assert_eq!(rows(&retrograph, COUNT), "3");
+}
+
+#[test]
+fn a_value_that_its_type_would_change_is_a_reject_and_a_missing_column_stops_the_run() {
+    let retrograph = scaffolded();
+    run(&retrograph, SAMPLE, &[]).success();
+    let state = || {
+        rows(
+            &retrograph,
+            "MATCH (n:Firm) RETURN n.code, n.staff, n.founded ORDER BY n.code",
+        )
+    };
+    let before = state();
+    for staff in ["30.5", "030", "many", "1e3", "99999999999999999999"] {
+        let stopped = run(
+            &retrograph,
+            &SAMPLE.replace(",30", &format!(",{staff}")),
+            &[],
+        )
+        .failure(4);
+        assert!(stopped.contains("staff"), "{staff}: {stopped}");
+    }
+    run(&retrograph, &SAMPLE.replace("2003-04-05", "2003-04"), &[]).failure(4);
+    let renamed = run(
+        &retrograph,
+        &SAMPLE.replace("staff", "employees"),
+        &["--skip-rejects"],
+    );
+    assert!(
+        renamed.code != 0 && renamed.err.contains("`staff`"),
+        "{renamed:?}"
+    );
+    assert_eq!(state(), before);
+}
+
+#[test]
+fn what_a_complete_input_lacks_is_deleted_unless_the_input_is_empty_or_has_a_gap() {
+    let retrograph = deleting();
     let (codes, lines) = (
         || rows(&retrograph, "MATCH (n) RETURN n.code ORDER BY n.code"),
         Vec::from_iter(SAMPLE.lines()),
@@ -231,5 +323,33 @@ fn an_adapter_reads_nothing_outside_of_its_folder() {
         run(&retrograph, SAMPLE, &[])
             .failure(1)
             .contains("outside of the adapter's folder")
+    );
+}
+
+#[test]
+fn retention_does_not_make_a_feed_the_author_of_what_others_wrote() {
+    let retrograph = deleting();
+    retrograph.run(&["graph", "create", "g"]).success();
+    retrograph
+        .query("CREATE (:Firm {code: 'f30', note: 'made by hand'})")
+        .success();
+    run(&retrograph, &firms(30), &[]).success();
+    retrograph
+        .query("MATCH (f:Firm {code: 'f1'}) SET f.note = 'set by hand'")
+        .success();
+    let renamed = |count| firms(count).replace("Firm ", "Company ");
+    run(&retrograph, &renamed(30), &[]).success();
+    let database = retrograph_server::Database::open(
+        &retrograph.directory().join("data"),
+        retrograph_server::OpenOptions::default(),
+    )
+    .unwrap();
+    let graph = database.graph("g").unwrap();
+    graph.retain_from(graph.latest()).unwrap();
+    drop((graph, database));
+    run(&retrograph, &renamed(28), &[]).success();
+    assert_eq!(
+        rows(&retrograph, "MATCH (f:Firm) RETURN count(f), count(f.note)"),
+        "29,2"
     );
 }

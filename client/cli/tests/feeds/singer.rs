@@ -26,7 +26,11 @@ fn records_become_nodes_with_exact_numbers_and_the_state_follows_them() {
         pipe(&retrograph, &[SCHEMA, &first, &record(r#""id": 2"#), FINAL]).success(),
         "{\"lsn\": 123456789012345678901234567890}\n"
     );
-    // The schema changes, and a row is deleted.
+    let before = rows(
+        &retrograph,
+        "CALL graph.commits() YIELD version RETURN max(version)",
+    );
+    // The schema changes, fields are withdrawn, and a row is deleted.
     pipe(
         &retrograph,
         &[
@@ -37,13 +41,13 @@ fn records_become_nodes_with_exact_numbers_and_the_state_follows_them() {
         ],
     )
     .success();
+    let row = "MATCH (n {id: 9007199254740993}) RETURN n.id, n.sum, n.at.day, n.place_city, n.new, size(keys(n))";
     assert_eq!(
-        rows(
-            &retrograph,
-            "MATCH (n) RETURN n.id, n.sum, n.at.day, n.place_city, n.new, size(keys(n))"
-        ),
-        "9007199254740993,12345678901234567890.123,10,Oslo,1,5"
+        rows(&retrograph, &format!("AS OF VERSION {before} {row}")),
+        "9007199254740993,12345678901234567890.123,10,Oslo,,4"
     );
+    assert_eq!(rows(&retrograph, row), "9007199254740993,,,,1,2");
+    assert_eq!(rows(&retrograph, IDS), "9007199254740993");
 }
 
 #[test]
@@ -105,4 +109,116 @@ fn rows_are_deleted_only_after_a_whole_table() {
             "{lines:?}: {outcome:?}"
         );
     }
+}
+
+/// Runs a tap that ends well.
+fn tap(retrograph: &Retrograph, lines: &[String], flags: &[&str]) -> Outcome {
+    retrograph.file("messages", &lines.join("\n"));
+    let mut command = retrograph.command(&[&["import", "singer", "--graph", "g"], flags].concat());
+    Outcome::of(command.args(["--", "cat", "messages"]).output().unwrap())
+}
+
+/// The messages of a table in a version, which is activated after its rows.
+fn table(version: u32, ids: impl IntoIterator<Item = u32>) -> Vec<String> {
+    let versioned = |id| {
+        record(&format!(r#""id": {id}"#))
+            .replace("\"record\"", &format!("\"version\": {version}, \"record\""))
+    };
+    let activate = ACTIVATE.replace('7', &version.to_string());
+    [SCHEMA.to_owned()]
+        .into_iter()
+        .chain(ids.into_iter().map(versioned))
+        .chain([activate])
+        .collect()
+}
+
+const COUNT: &str = "MATCH (n:crm_firms) RETURN count(n)";
+
+#[test]
+fn an_incremental_run_of_the_active_version_deletes_nothing() {
+    let retrograph = Retrograph::empty();
+    tap(&retrograph, &table(1, 1..=100), &[]).success();
+    tap(&retrograph, &table(1, [100, 101]), &[]).success();
+    assert_eq!(rows(&retrograph, COUNT), "101");
+    tap(&retrograph, &table(2, 1..=95), &[]).success();
+    assert_eq!(rows(&retrograph, COUNT), "95");
+}
+
+#[test]
+fn a_tap_deletes_neither_an_unusual_share_nor_the_rows_of_others() {
+    let retrograph = Retrograph::empty();
+    tap(&retrograph, &table(1, 1..=100), &["--source", "eu"]).success();
+    tap(&retrograph, &table(1, 101..=105), &["--source", "us"]).success();
+    retrograph.query("CREATE (:crm_firms {id: 1000})").success();
+    let stopped = tap(&retrograph, &table(2, 1..=10), &["--source", "eu"]);
+    assert!(
+        stopped.code != 0 && stopped.err.contains("--deletions-max"),
+        "{stopped:?}"
+    );
+    assert_eq!(rows(&retrograph, COUNT), "106");
+    tap(
+        &retrograph,
+        &table(2, 1..=10),
+        &["--source", "eu", "--deletions-max", "90"],
+    )
+    .success();
+    assert_eq!(rows(&retrograph, COUNT), "16");
+}
+
+#[test]
+fn a_stream_without_a_key_is_appended_only_on_request() {
+    let retrograph = Retrograph::empty();
+    let lines = [SCHEMA.replace(r#"["id"]"#, "[]"), record(r#""id": 1"#)];
+    let refused = tap(&retrograph, &lines, &[]);
+    assert!(
+        refused.code != 0 && refused.err.contains("--append"),
+        "{refused:?}"
+    );
+    tap(&retrograph, &lines, &["--append"]).success();
+    assert_eq!(rows(&retrograph, COUNT), "1");
+}
+
+#[test]
+fn a_row_that_has_values_from_another_source_is_kept() {
+    let retrograph = Retrograph::empty();
+    tap(&retrograph, &table(1, 1..=100), &["--source", "a"]).success();
+    tap(
+        &retrograph,
+        &[SCHEMA.to_owned(), record(r#""id": 100, "other": 1"#)],
+        &["--source", "b"],
+    )
+    .success();
+    tap(&retrograph, &table(2, 1..=98), &["--source", "a"]).success();
+    assert_eq!(
+        rows(
+            &retrograph,
+            "MATCH (n) WHERE n.id > 98 RETURN n.id, n.other"
+        ),
+        "100,1"
+    );
+}
+
+#[test]
+fn a_time_gets_no_part_that_the_tap_has_not_sent() {
+    let retrograph = Retrograph::empty();
+    let times = [
+        "1980",
+        "2020-01-02",
+        "2020-01-02T10:00:01",
+        "2020-01-02T10:00:01Z",
+    ];
+    let records = times
+        .iter()
+        .enumerate()
+        .map(|(id, at)| record(&format!(r#""id": {id}, "at": "{at}""#)));
+    tap(
+        &retrograph,
+        &Vec::from_iter([SCHEMA.to_owned()].into_iter().chain(records)),
+        &[],
+    )
+    .success();
+    assert_eq!(
+        rows(&retrograph, "MATCH (n) RETURN n.at ORDER BY n.id"),
+        times.join(";")
+    );
 }

@@ -57,9 +57,14 @@ fn row_of(
         let Some((since, _)) = then.interval(element)? else {
             return Ok(None);
         };
-        // Retention has removed the states before this one, but not the record of its commit.
+        // Retention has removed the states before this one. The commits tell who created the element, but not who wrote a property.
         if since <= read.horizon() {
-            break since;
+            match creation(context, element, since)? {
+                Some(created) if property.is_none_or(Value::is_null) || created == since => {
+                    break created;
+                }
+                _ => return Ok(None),
+            }
         }
         let before = read.at(Version(since.0 - 1))?;
         if !fact(&before)?.same(&present) {
@@ -77,4 +82,25 @@ fn row_of(
     };
     row.push(recorded_in(row.len(), &header, context));
     Ok(Some(row))
+}
+
+/// The first commit that touched an element, up to a version. Under a policy it is not known, because the element may have been
+/// hidden then.
+fn creation(
+    context: &CallContext<'_>,
+    element: ElementId,
+    last: Version,
+) -> Result<Option<Version>, QueryError> {
+    let Ok(graph) = context.read.graph_for("the commits before the horizon") else {
+        return Ok(None);
+    };
+    for commit in graph.commits(Version(1)).take(last.0 as usize) {
+        (context.check)(0)?;
+        (context.count)(1);
+        let commit = commit?;
+        if commit.touched.contains(&element) {
+            return Ok(Some(commit.header.version));
+        }
+    }
+    Ok(None)
 }

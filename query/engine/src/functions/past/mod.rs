@@ -137,7 +137,7 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
             host,
             "graph.blame",
             "The commit that gave a `property` of a node or relationship its value or, without a `property`, the commit that \
-             created the element. If retention has removed that change, returns the commit of the oldest state that is kept. \
+             created the element. There is no row if retention has removed the states that tell who wrote the property. \
              All columns are null if the current transaction has made the change.",
             (&[("element", Type::Any), ("property", Type::String)], 1),
             &[&COMMIT, &commit],
