@@ -35,7 +35,7 @@ impl Records {
             .next()
         {
             Some("csv" | "tsv") => Box::new(CsvTable::open(path, &options)?),
-            Some("parquet") => Box::new(ParquetTable::open(path)?.without_rounding()),
+            Some("parquet") => Box::new(ParquetTable::open(path)?),
             Some("xlsx") => Box::new(XlsxTable::open(path, None, &options)?),
             _ => return JsonRecords::open(path, encoding).map(Self::Json),
         };

@@ -72,6 +72,8 @@ fn text_of(bytes: Vec<u8>) -> Result<String, String> {
             .count();
         format!("line {line} is not UTF-8; {NAME_THE_ENCODING}")
     })?;
+    // Programs for DOS end a file with Ctrl-Z.
+    let text = text.strip_suffix('\u{1a}').unwrap_or(&text);
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 

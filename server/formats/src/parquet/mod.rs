@@ -32,8 +32,9 @@ pub struct ParquetTable {
     names: Vec<String>,
     columns: Vec<Column>,
     partition: Vec<Value>,
-    /// Whether a decimal column that floats cannot hold exactly becomes text.
-    is_exact: bool,
+    /// Is told of each decimal column that is rounded to floats, and of how many of its values lose digits. Without it, such a
+    /// column becomes text.
+    on_rounding: Option<fn(&str, u64)>,
     /// The next row group, and how many rows are left of the current one and of its decoded batch.
     group: usize,
     left_in_group: usize,
@@ -92,7 +93,7 @@ impl ParquetTable {
             names,
             columns,
             partition,
-            is_exact: false,
+            on_rounding: None,
             group: 0,
             left_in_group: 0,
             left_in_batch: 0,
@@ -101,11 +102,12 @@ impl ParquetTable {
         })
     }
 
-    /// Has a column of decimals read as text if a float would lose a digit of one of them.
+    /// Has a column of decimals rounded to floats, rather than read as text, if a float would lose a digit of one of them.
+    /// `tell` gets the name of the column and the number of such values.
     #[must_use]
-    pub fn without_rounding(self) -> Self {
+    pub fn rounding(self, tell: fn(&str, u64)) -> Self {
         Self {
-            is_exact: true,
+            on_rounding: Some(tell),
             ..self
         }
     }
@@ -123,20 +125,27 @@ impl ParquetTable {
         for (at, column) in scan.columns.iter_mut().enumerate() {
             column.is_ignored = !wide.contains(&at);
         }
+        let mut inexact = vec![0; self.columns.len()];
         while !matches!(scan.next_row(&mut row)?, Next::End) {
-            for (column, cell) in self.columns.iter_mut().zip(&row) {
+            for ((column, cell), inexact) in self.columns.iter_mut().zip(&row).zip(&mut inexact) {
                 let is_text = |value: &Value| matches!(value, Value::String(_));
                 if is_text(cell) || matches!(cell, Value::List(items) if items.iter().any(is_text))
                 {
+                    *inexact += 1;
                     column.meaning = match column.meaning {
                         Meaning::Decimal(scale @ 1..) | Meaning::Rounded(scale)
-                            if !self.is_exact =>
+                            if self.on_rounding.is_some() =>
                         {
                             Meaning::Rounded(scale)
                         }
                         other => other.as_text(),
                     };
                 }
+            }
+        }
+        for ((column, name), inexact) in self.columns.iter().zip(&self.names).zip(inexact) {
+            if let (Meaning::Rounded(_), Some(tell)) = (column.meaning, self.on_rounding) {
+                tell(name, inexact);
             }
         }
         Ok(())

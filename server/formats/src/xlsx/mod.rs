@@ -4,7 +4,7 @@ mod rows;
 mod values;
 mod workbook;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -26,6 +26,8 @@ pub struct XlsxTable {
     /// The place of the first column in the sheet.
     first: usize,
     ignored: Vec<usize>,
+    /// The columns that are text only because of some cells, each with the row of the first of those.
+    mixed: Vec<(String, u64)>,
     /// The types of the columns that have values, by their place in the sheet.
     types: BTreeMap<usize, ColumnType>,
     /// The library's reader borrows the workbook, so a thread holds both.
@@ -34,6 +36,12 @@ pub struct XlsxTable {
 }
 
 impl XlsxTable {
+    /// The columns whose numbers or dates are read as text because some cells have text, each with the row of the first of those.
+    #[must_use]
+    pub fn mixed_columns(&self) -> &[(String, u64)] {
+        &self.mixed
+    }
+
     /// Opens a sheet, or the only visible one. Its header is the first row with cells after the title lines.
     ///
     /// # Errors
@@ -48,6 +56,7 @@ impl XlsxTable {
         };
         let (mut sheet, skipped) = (sheet.map_err(invalid)?, options.skip_lines);
         let (mut header, mut types, mut total) = (None, BTreeMap::new(), 0);
+        let (mut first_texts, mut typed) = (BTreeMap::new(), BTreeSet::new());
         let is_null = |cell: &Value| matches!(cell, Value::String(text) if options.nulls.iter().any(|null| **null == *text.trim()));
         sheet.each_row(skipped, |row| {
             total = row.number;
@@ -56,6 +65,11 @@ impl XlsxTable {
                 Some(_) => {
                     for (at, cell) in row.cells.iter().filter(|(_, cell)| !is_null(cell)) {
                         let own = ColumnType::of(cell);
+                        match own {
+                            ColumnType::Text => _ = first_texts.entry(*at).or_insert(row.number),
+                            ColumnType::Digits => {}
+                            _ => _ = typed.insert(*at),
+                        }
                         types
                             .entry(*at)
                             .and_modify(|known: &mut ColumnType| *known = known.with(own))
@@ -82,6 +96,10 @@ impl XlsxTable {
                 other => other.to_string(),
             };
         }
+        let mixed = first_texts.into_iter().filter(|(at, _)| typed.contains(at));
+        let mixed = Vec::from_iter(
+            mixed.filter_map(|(at, row)| Some((columns.get(at.checked_sub(first)?)?.clone(), row))),
+        );
         let (sender, rows) = sync_channel(256);
         std::thread::Builder::new()
             .name("xlsx".into())
@@ -99,6 +117,7 @@ impl XlsxTable {
             columns,
             first,
             ignored: Vec::new(),
+            mixed,
             types,
             rows,
             progress: Progress { done: 0, total },

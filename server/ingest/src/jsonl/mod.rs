@@ -159,7 +159,7 @@ fn parse<T>(
     if let Err(error) = std::str::from_utf8(text) {
         let at = error.valid_up_to();
         let reason = format!(
-            "invalid UTF-8: byte 0x{:02X}; convert the file to UTF-8",
+            "invalid UTF-8: byte 0x{:02X}; convert the file to UTF-8, or name its encoding with --encoding",
             text[at]
         );
         return Err((at as u64 + 1, reason));

@@ -299,6 +299,37 @@ fn history_asserts_the_times_of_the_source() {
 }
 
 #[test]
+fn a_merge_does_not_duplicate_the_nodes_of_an_earlier_job() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = write(
+        dir.path(),
+        "a.jsonl",
+        br#"{"type":"node","id":"1","op":"merge","labels":["P"],"properties":{"id":"1"}}"#,
+    );
+    let graph = Graph::in_memory().unwrap();
+    let load = |options: &LoadOptions| {
+        Watch::default().load(
+            &graph,
+            &mut JsonLinesSource::open(&path, None).unwrap(),
+            options,
+        )
+    };
+    load(&LoadOptions::new("first", "test")).unwrap();
+    load(&LoadOptions::new("second", "test")).unwrap_err();
+    let existing = vec![retrograph_ingest::ExistingSpace {
+        space: "".into(),
+        label: "P".into(),
+        key: "id".into(),
+    }];
+    load(&LoadOptions {
+        existing,
+        ..LoadOptions::new("third", "test")
+    })
+    .unwrap();
+    assert_eq!(graph.read_latest().count_nodes(None).unwrap(), 1);
+}
+
+#[test]
 fn json_lines_create_merge_update_and_delete() {
     let dir = tempfile::tempdir().unwrap();
     let path = write(

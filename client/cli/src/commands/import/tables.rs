@@ -74,8 +74,19 @@ pub(super) fn parquet(place: &Place, arguments: &TableArguments) -> Result<(), F
         "Parquet",
         arguments,
         options(arguments)?,
-        Arc::new(|path, _| Ok(Box::new(ParquetTable::open(path)?))),
+        Arc::new(|path, _| {
+            Ok(Box::new(
+                ParquetTable::open(path)?.rounding(warn_of_rounding),
+            ))
+        }),
     )
+}
+
+fn warn_of_rounding(column: &str, values: u64) {
+    crate::terminal::complain(&format!(
+        "warning: the decimal column `{column}` becomes floats, which round {}; `--column {column}:string` keeps all digits",
+        crate::terminal::count(values, "value")
+    ));
 }
 
 pub(super) fn xlsx(place: &Place, arguments: &XlsxArguments) -> Result<(), Failure> {
@@ -95,11 +106,14 @@ pub(super) fn xlsx(place: &Place, arguments: &XlsxArguments) -> Result<(), Failu
     let reading = options.clone();
     let open: Opener = Arc::new(move |path, _| {
         let (book, sheet) = archive::split(path);
-        Ok(Box::new(XlsxTable::open(
-            &book,
-            sheet.as_deref(),
-            &reading,
-        )?))
+        let table = XlsxTable::open(&book, sheet.as_deref(), &reading)?;
+        for (column, row) in table.mixed_columns() {
+            crate::terminal::complain(&format!(
+                "warning: the column `{column}` is read as text, because row {row} has text among other values; name such a text with --null, \
+                 or give the type with --column"
+            ));
+        }
+        Ok(Box::new(table))
     });
     load(place, "xlsx", &arguments.table, options, open)
 }
