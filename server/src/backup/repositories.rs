@@ -93,6 +93,12 @@ pub trait Repositories: Send + Sync {
         cancel: &CancelToken,
     ) -> Result<(), RepositoryError>;
 
+    /// The oldest version of the graph of a group that the configured repository can restore, if there is any.
+    ///
+    /// # Errors
+    /// The repository cannot be read.
+    fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError>;
+
     /// Whether the log is archived.
     fn has_archive(&self) -> bool;
 

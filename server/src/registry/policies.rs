@@ -61,12 +61,12 @@ impl StoredPolicy {
     pub fn tests(&self, names: &[Arc<str>], key: &str) -> bool {
         let is_declared = retrograph_policy::Policy::parse(&self.name, &self.text)
             .is_ok_and(|it| it.properties().any(|it| it == key));
-        // A privilege has its label after the kind of elements, as in `NODES Person`. Cedar can name labels in many ways.
-        let label = self
+        // A privilege that tests something begins as in `FOR (n:Person) WHERE`. Cedar can name labels in many ways.
+        let pattern = self
             .privilege
             .as_ref()
-            .and_then(|it| it.segment.split(' ').nth(1))
-            .map(|it| it.trim_matches('`'));
+            .and_then(|it| Some(it.segment.split_once(" WHERE ")?.0));
+        let label = pattern.and_then(|it| it.split_once(':')?.1.split([')', ']']).next());
         let is_plain = |label: &&str| label.chars().all(|it| it.is_alphanumeric() || it == '_');
         is_declared
             && label

@@ -405,6 +405,18 @@ impl Repositories for Backups {
         )
     }
 
+    fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError> {
+        let Some(status) = self.status.get() else {
+            return Ok(None);
+        };
+        let catalog = crate::catalog::Catalog::read(&self.open_to_write(&status.schedule.url)?)?;
+        let snapshots = catalog.backups.iter().flat_map(|backup| &backup.snapshots);
+        Ok(snapshots
+            .filter(|it| it.group == group)
+            .map(|it| Version(it.horizon))
+            .min())
+    }
+
     fn has_archive(&self) -> bool {
         self.status
             .get()

@@ -62,6 +62,9 @@ pub(crate) struct Snapshot {
     /// The last log entry that it has applied.
     pub index: u64,
     pub version: u64,
+    /// Its oldest version. Older programs do not say.
+    #[serde(default)]
+    pub horizon: u64,
     /// The time of its last commit.
     pub time: Time,
     /// The instant up to which it has every commit.
@@ -84,6 +87,7 @@ impl Snapshot {
             ledger: ledger_name(graph).unwrap_or_default(),
             head: Head::new(leaves, root),
             index: applied.index,
+            horizon: graph.horizon().0,
             version: applied.version.0,
             time: applied.time.0,
             through,

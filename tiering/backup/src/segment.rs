@@ -183,3 +183,53 @@ impl Repository {
         Ok(found)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use retrograph_objects::Credentials;
+
+    use super::*;
+    use crate::RepositoryKey;
+
+    #[test]
+    fn the_last_record_of_a_line_is_found_behind_the_segments_of_others_and_a_late_farewell() {
+        let folder = tempfile::tempdir().unwrap();
+        let key = RepositoryKey::generate(&folder.path().join("key")).unwrap();
+        let url = format!("file://{}/repository", folder.path().display());
+        let repository =
+            Repository::open_to_write(&url, &Credentials::default(), "database", |_| Ok(key))
+                .unwrap();
+        let begun = name::now();
+        let lines = [("quiet", 9, true)]
+            .into_iter()
+            .chain([("busy", 1, true); 2 * SEARCHED_MAX])
+            .chain([("quiet", 4, false)]);
+        for (time, (line, last, has_head)) in (begun..).zip(lines) {
+            let head = has_head.then(|| Head::new(0, retrograph_ledger::Hash([0; 32])));
+            let record = Record {
+                line: line.to_owned(),
+                since: 0,
+                after: last,
+                last,
+                through: time,
+                head,
+                entries: Vec::new(),
+            };
+            let (name, segment) = (
+                Segment::name(time, !has_head),
+                Segment {
+                    records: vec![record],
+                    ..Segment::default()
+                },
+            );
+            repository
+                .objects
+                .create(&name, repository.seal(&name, &segment.encode()).unwrap())
+                .unwrap();
+        }
+        let found = repository
+            .last_records(&repository.segments_from(begun).unwrap(), &["quiet"])
+            .unwrap();
+        assert_eq!(found["quiet"].last, 9);
+    }
+}

@@ -184,3 +184,38 @@ fn a_bulk_load_is_archived_and_one_without_the_archive_is_a_gap() {
     drop(service);
     assert_eq!(site.sum_of_everything(&Point::default()), Ok(7));
 }
+
+#[test]
+fn a_graph_is_not_dropped_while_the_archive_lacks_its_commits_and_a_restart_hides_no_failure() {
+    let site = Site::new();
+    let service = site.archive();
+    let (repository, away) = (
+        site.folder.path().join("repository"),
+        site.folder.path().join("away"),
+    );
+    std::fs::rename(&repository, &away).unwrap();
+    std::fs::write(&repository, "").unwrap();
+    site.write(7);
+    let refusal = site.database.drop_graph("g").unwrap_err().to_string();
+    assert!(
+        refusal.contains("the archive lacks its last commits"),
+        "{refusal}"
+    );
+    let before = site.backups.statistics().unwrap();
+    drop(service);
+
+    let site = site.reopened(|_| {});
+    let _service = site.start();
+    let after = site.backups.statistics().unwrap();
+    assert!(after.age >= before.age && after.archive_lag >= before.archive_lag);
+    eventually("the failure is listed", || {
+        site.backups
+            .jobs()
+            .iter()
+            .any(|job| job.kind == "archive" && job.outcome.as_ref().is_some_and(Result::is_err))
+    });
+    std::fs::remove_file(&repository).unwrap();
+    std::fs::rename(&away, &repository).unwrap();
+    site.database.drop_graph("g").unwrap();
+    assert_eq!(site.restored_sum("g", None), Ok(7));
+}

@@ -197,7 +197,16 @@ impl Site {
     pub fn await_restorable(&self, graph: &str) {
         let now = self.database.system_graph().now();
         eventually("it can be restored", || {
-            self.backups.await_archive();
+            // A graph that was dropped is not listed; its drop has waited for the archive.
+            let info = self
+                .database
+                .graphs()
+                .unwrap()
+                .into_iter()
+                .find(|info| *info.name == *graph);
+            if info.is_some_and(|info| self.backups.await_archive(&info).is_err()) {
+                return false;
+            }
             let listed = self
                 .repository()
                 .and_then(|repository| repository.list())

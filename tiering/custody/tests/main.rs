@@ -7,5 +7,6 @@ mod escrow;
 mod holds;
 mod model;
 mod personal;
+mod reach;
 mod support;
 mod twin;

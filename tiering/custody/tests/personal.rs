@@ -146,15 +146,25 @@ fn a_policy_can_hide_a_personal_property_but_not_depend_on_it() {
     ask("MATCH (p:Person) SET p = {id: p.id} WITH p WHERE p.id = 1 SET p.email = 'changed'");
     assert_eq!(site.emails("g"), "changed;p2@example.org;null");
     assert!(!site.stores("g", "changed"));
-    site.user(
-        "root",
-        "DENY TRAVERSE ON GRAPH g FOR (p:Person) WHERE p.email = 'changed' TO analyst",
-    );
+    let denial = |key| {
+        format!("DENY TRAVERSE ON GRAPH g FOR (p:Person) WHERE p.{key} = 'changed' TO analyst")
+    };
     site.refuses(
-        Some("ana"),
+        Some("root"),
+        "system",
+        &denial("email"),
+        "cannot test a personal property",
+    );
+    site.user("root", &denial("town"));
+    site.refuses(
+        None,
         "g",
-        "MATCH (p:Person) RETURN p.id",
-        "condition on a personal property",
+        "CREATE CONSTRAINT FOR (p:Person) REQUIRE p.town IS PERSONAL",
+        "tests it",
+    );
+    site.owner(
+        "g",
+        "CREATE CONSTRAINT FOR (o:Office) REQUIRE o.town IS PERSONAL",
     );
 }
 
@@ -184,7 +194,7 @@ fn existing_values_are_sealed_when_they_are_written_again_and_their_past_stays()
         "root",
         "CALL erasure.request('g', 'MATCH (p) RETURN p') YIELD state, erases, keeps",
     );
-    assert_eq!(erased, "final,[email],[email, id]");
+    assert_eq!(erased, "partial,[email],[email, id]");
     assert_eq!(site.emails("g"), "null");
     assert_eq!(
         site.owner("g", "AS OF VERSION 1 MATCH (p) RETURN p.email"),

@@ -33,7 +33,7 @@ pub struct Outside {
 
 pub struct Site {
     pub custody: Arc<Custody>,
-    _backups: Arc<Backups>,
+    pub backups: Arc<Backups>,
     authenticator: Arc<Authenticator>,
     pub database: Arc<Database>,
     pub outside: Arc<Outside>,
@@ -141,7 +141,7 @@ impl Site {
         );
         Self {
             custody,
-            _backups: backups,
+            backups,
             authenticator,
             database,
             outside,

@@ -10,6 +10,7 @@
 //!
 //! The state `partial` is not stored. It is shown in place of the last two if something [remains] that gives a value back.
 
+mod moved;
 mod procedures;
 mod reach;
 mod record;

@@ -1,5 +1,6 @@
 //! What an erasure reaches: the keys of its elements in a graph and in every copy of that graph, and what it cannot reach.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -54,12 +55,35 @@ impl Reach {
             .iter()
             .map(|(common, _)| *common)
             .chain(unreadable.iter().map(|it| it.common));
-        let births = births(graph, elements, commons.max().unwrap_or(Version(0)), check)?;
+        // What retention has removed of an element that is older than a declaration may have been plain.
+        let (horizon, catalog) = (graph.horizon(), graph.read_latest().catalog());
+        let rules = catalog.rules();
+        let declarations = rules.iter().filter(|rule| rule.kind == RuleKind::Personal);
+        let declared = declarations
+            .map(|rule| rule.created)
+            .max()
+            .unwrap_or(Version(0))
+            .min(horizon);
+        let births = births(graph, elements, commons.fold(declared, Version::max), check)?;
+        let backed_up = LazyCell::new(|| {
+            let oldest = database.repositories()?.oldest_version(info.group);
+            oldest.unwrap_or(Some(Version(0)))
+        });
 
         let mut all = Self::default();
+        all.unreached.extend(super::moved::partners(graph, elements, check)?.into_iter().map(|other| {
+            let id = retrograph_engine::output::element_id(other);
+            format!("a value was moved from or to {id}, as by a merge; find that element with FOR SYSTEM_TIME ALL, and erase it too")
+        }));
         for &element in elements {
             check()?;
             let sealed_since = all.add(graph, element)?;
+            if births.get(&element).is_some_and(|birth| *birth < declared)
+                && let Some(sealed_since) = sealed_since
+                && backed_up.is_some_and(|oldest| oldest < sealed_since.min(horizon))
+            {
+                all.unreached.insert("the repository has backups from before the values were sealed; prune them before an erasure".to_owned());
+            }
             // After a fork, the two graphs give the same ids to different elements.
             let is_shared =
                 |common: Version| births.get(&element).is_some_and(|birth| *birth <= common);

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Map, Value};
-use retrograph_graph::{GraphError, GraphRead, Holding, Period, Transaction};
+use retrograph_graph::{GraphError, GraphRead, Holding, Period, RuleKind, Target, Transaction};
 
 use super::merge_rules::merged;
 use crate::base::error::QueryError;
@@ -231,6 +231,37 @@ impl Editor<'_> {
         }
     }
 
+    /// The labels or the type of an element.
+    pub fn targets(&self, element: ElementId) -> Result<Vec<Target>, QueryError> {
+        Ok(match element {
+            ElementId::Node(id) => self.labels(id)?.into_iter().map(Target::Label).collect(),
+            ElementId::Relationship(id) => vec![Target::Type(self.ends(id)?.0)],
+        })
+    }
+
+    /// Refuses to move a value from a property that is personal to one that is not, where no erasure could reach it.
+    pub fn check_stays_personal(
+        &self,
+        [from, to]: [(&[Target], KeyId); 2],
+    ) -> Result<(), QueryError> {
+        let catalog = self.read()?.catalog();
+        let is_personal = |(targets, key): (&[Target], KeyId)| {
+            let rules = catalog.rules();
+            let mut rules = rules
+                .iter()
+                .filter(|rule| rule.kind == RuleKind::Personal && rule.keys.contains(&key));
+            rules.any(|rule| rule.targets.iter().any(|target| targets.contains(target)))
+        };
+        if !is_personal(from) || is_personal(to) {
+            return Ok(());
+        }
+        let name = catalog.key_name(from.1).unwrap_or_default();
+        let message = format!(
+            "`{name}` is personal, and would be stored plain afterwards; declare its new name or type personal first"
+        );
+        Err(crate::RuntimeError::argument(message).into())
+    }
+
     /// Replaces a relationship with a copy that has other ends or another type. None if the relationship is gone.
     pub fn replace(
         &mut self,
@@ -238,9 +269,20 @@ impl Editor<'_> {
         ends: Ends,
         with_periods: bool,
     ) -> Result<Option<RelationshipId>, QueryError> {
-        let Some(content) = self.content(id.into(), with_periods)? else {
+        let Some(mut content) = self.content(id.into(), with_periods)? else {
             return Ok(None);
         };
+        let (old, ..) = self.ends(id)?;
+        for (key, _) in content
+            .states_mut()
+            .into_iter()
+            .flat_map(|properties| properties.iter())
+        {
+            self.check_stays_personal([
+                (&[Target::Type(old)], *key),
+                (&[Target::Type(ends.0)], *key),
+            ])?;
+        }
         self.discard(id.into(), with_periods)?;
         self.create_relationship(ends, content).map(Some)
     }

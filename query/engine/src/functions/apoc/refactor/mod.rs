@@ -477,6 +477,8 @@ fn rename_property(
         }
     }
     if has_property {
+        let targets = editor.targets(element)?;
+        editor.check_stays_personal([(&targets, old), (&targets, new)])?;
         editor.put(element, content)?;
     }
     Ok(has_property)
