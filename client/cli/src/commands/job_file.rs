@@ -54,6 +54,8 @@ pub struct JobFile {
     title: String,
     version: Version,
     file: BufWriter<File>,
+    /// How many bytes the file has from earlier runs: all that were stated, or none.
+    kept: u64,
     /// The bytes so far, and their hash.
     bytes: u64,
     hash: Sha256,
@@ -105,6 +107,7 @@ impl JobFile {
             session,
             title,
             version,
+            kept: file.metadata()?.len(),
             file: BufWriter::new(file),
             bytes: 0,
             hash: Sha256::new(),
@@ -165,7 +168,7 @@ impl JobFile {
     }
 }
 
-/// The file of a job, cut to what its last step says; or why the job cannot go on.
+/// The file of a job, cut to what its last step says, or emptied if it has something else; or why the job cannot go on.
 fn reopen(order: &Order<'_>, last: &JobStep) -> io::Result<Result<File, String>> {
     if last.state != JobState::Unfinished {
         let state = last.state.name();
@@ -178,13 +181,10 @@ fn reopen(order: &Order<'_>, last: &JobStep) -> io::Result<Result<File, String>>
         return Ok(Err(format!("is of version {}", last.version)));
     }
     let mut options = File::options();
-    let options = options.read(true).write(true).create(last.done == 0);
+    let options = options.read(true).write(true).create(true).truncate(false);
     let mut file = options.open(order.path)?;
-    if Some(hash_of((&file).take(last.done))?) != last.sha256 {
-        let path = order.path.display();
-        return Ok(Err(format!("has written something else than {path} has")));
-    }
-    file.set_len(last.done)?;
+    let is_intact = Some(hash_of((&file).take(last.done))?) == last.sha256;
+    file.set_len(if is_intact { last.done } else { 0 })?;
     file.seek(SeekFrom::End(0))?;
     Ok(Ok(file))
 }
@@ -195,7 +195,7 @@ impl Write for JobFile {
         let end = self.stated.bytes + if is_there { 0 } else { STEP_BYTES };
         let room = usize::try_from(end - self.bytes).unwrap_or(usize::MAX);
         let bytes = &bytes[..bytes.len().min(room)];
-        if !is_there {
+        if self.bytes >= self.kept {
             self.file.write_all(bytes)?;
         }
         self.hash.update(bytes);

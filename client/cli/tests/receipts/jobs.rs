@@ -40,13 +40,13 @@ fn an_export_that_is_killed_goes_on_and_its_manifest_proves_the_file() {
     let path = |name: &str| retrograph.directory().join(name);
     let written = fs::read(path("g.jsonl")).expect("it is there");
     fs::write(path("g.jsonl"), &written[1..]).expect("room");
-    assert!(
-        run(&retrograph, export)
-            .failure(1)
-            .contains("something else")
-    );
-    fs::write(path("g.jsonl"), written).expect("room");
     run(&retrograph, export).success();
+    run(&retrograph, "export g --to later.jsonl").success();
+    let again = "export g --to lost.jsonl --job february";
+    kill(&retrograph, again);
+    fs::remove_file(path("lost.jsonl")).expect("it is there");
+    run(&retrograph, again).success();
+    assert!(fs::read(path("lost.jsonl")).ok() == fs::read(path("later.jsonl")).ok());
     assert!(fs::read(path("g.jsonl")).ok() == fs::read(path("whole.jsonl")).ok());
     assert!(run(&retrograph, export).failure(1).contains("is complete"));
 

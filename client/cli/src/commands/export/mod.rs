@@ -114,10 +114,10 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
             Content::Times => export_times,
             Content::State => export_jsonl,
         };
-        say(match &mut job {
-            Some(job) => export(&read, job),
-            None => export(&read, &mut *out(arguments)?),
-        })?;
+        match &mut job {
+            Some(job) => say(export(&read, job))?,
+            None => write_whole(arguments, |out| say(export(&read, out)))?,
+        }
     }
     job.map_or(Ok(()), JobFile::finish)
 }
@@ -195,7 +195,7 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
     };
     let directory = parquet_directory(arguments);
     if arguments.job.is_none() && directory.is_none() {
-        return fetch(&connection, &graph, moment, &mut *out(arguments)?);
+        return write_whole(arguments, |out| fetch(&connection, &graph, moment, out));
     }
     let ran = connection.wait(graph.query("RETURN 1").read_only().at(moment).run())?;
     let version = Version(
@@ -281,13 +281,32 @@ fn line(output: Output, report: &mut ExportReport) -> Option<Vec<u8>> {
     Some(line.into_bytes())
 }
 
-fn out(arguments: &ExportArguments) -> Result<Box<dyn Write>, Failure> {
-    Ok(match &arguments.to {
-        Some(path) => Box::new(BufWriter::new(File::create(path).map_err(|error| {
-            Failure::new(format!("cannot write {}: {error}", path.display()))
-        })?)),
-        None => Box::new(BufWriter::new(std::io::stdout().lock())),
-    })
+/// Writes to standard output, or to the file of `--to`. That gets its name only when it is whole, so that an export which fails
+/// neither looks complete nor destroys the one before it.
+fn write_whole(
+    arguments: &ExportArguments,
+    write: impl FnOnce(&mut dyn Write) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let Some(path) = &arguments.to else {
+        return write(&mut BufWriter::new(std::io::stdout().lock()));
+    };
+    let failed = |error| Failure::new(format!("cannot write {}: {error}", path.display()));
+    let before = path.symlink_metadata().ok();
+    // A device, a pipe or a link is written in place.
+    if before.as_ref().is_some_and(|it| !it.is_file()) {
+        return write(&mut BufWriter::new(File::create(path).map_err(failed)?));
+    }
+    let partial =
+        tempfile::TempPath::try_from_path(path.with_added_extension("partial")).map_err(failed)?;
+    let mut out = BufWriter::new(File::create(&partial).map_err(failed)?);
+    before
+        .map_or(Ok(()), |it| out.get_ref().set_permissions(it.permissions()))
+        .map_err(failed)?;
+    write(&mut out)?;
+    out.flush()
+        .and_then(|()| out.get_ref().sync_all())
+        .map_err(failed)?;
+    partial.persist(path).map_err(|error| failed(error.error))
 }
 
 fn say(report: Result<ExportReport, ExportError>) -> Result<(), Failure> {
