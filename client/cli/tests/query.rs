@@ -321,7 +321,7 @@ fn csv_tells_null_from_empty_and_keeps_formulas_as_text_if_asked() {
     assert!(!marked.err.contains("warning"), "{}", marked.err);
     assert_eq!(
         marked.success(),
-        "'=t,n\n'=1+1,-1\n'+1,-1\n'-1+1,-1\n'@SUM(1),-1\n\"' =a,b\",-1\na,-1\n"
+        "\u{feff}'=t,n\n'=1+1,-1\n'+1,-1\n'-1+1,-1\n'@SUM(1),-1\n\"' =a,b\",-1\na,-1\n"
     );
     let bare = retrograph.query(text);
     assert!(bare.err.contains("6 cells"), "{}", bare.err);
@@ -565,7 +565,7 @@ fn the_past_tells_who_changed_what() {
     let undone = told(&["undo", "g", second]).success();
     assert!(undone.contains("changed"), "{undone}");
     told(&["undo", "g", &id]).failure(2);
-    let set = ["retention", "set", "g", "--hot", "90d"];
+    let set = ["retention", "set", "g", "--keep", "90d"];
     retrograph.run(&set).success();
     let kept = told(&["retention", "list"]).success();
     assert!(kept.contains("g,P90D"), "{kept}");
@@ -574,23 +574,56 @@ fn the_past_tells_who_changed_what() {
 }
 
 #[test]
-fn a_retention_warns_of_the_stated_periods_that_it_cuts_off() {
+fn a_retention_deletes_only_with_its_own_option_and_cuts_off_stated_periods_only_on_request() {
     let retrograph = Retrograph::with_graph();
-    let warning = |hot: &str| {
-        let outcome = retrograph.run(&["retention", "set", "g", "--hot", hot]);
-        assert_eq!(outcome.code, 0, "{outcome:#?}");
-        outcome.err
+    let set = |flags: &[&str]| retrograph.run(&[&["retention", "set", "g"], flags].concat());
+    let kept = || {
+        retrograph
+            .run(&["retention", "list", "--output", "csv"])
+            .success()
     };
     retrograph.query("CREATE (:Now)").success();
-    assert!(!warning("90d").contains("warning"));
+    let moved = set(&["--hot", "1m"]);
+    assert!(moved.code == 0 && moved.err.contains("--keep"), "{moved:?}");
+    assert!(!kept().contains("PT1M"));
+    assert!(!set(&["--keep", "36500d"]).err.contains("warning"));
     let stated = "CREATE (:Then), (:Then) VALID FROM '2001-01-01' TO '2002-01-01'";
     retrograph.query(stated).success();
-    let warned = warning("90d");
-    assert!(
-        warned.contains("VALID FROM") && warned.contains(": 2."),
-        "{warned}"
-    );
-    assert!(!warning("36500d").contains("warning"));
+    for refused in [
+        set(&["--keep", "90d"]),
+        retrograph.query("CALL graph.retain('g', duration('P90D'))"),
+    ] {
+        assert!(
+            refused.code != 0
+                && refused.err.contains("2 nodes and relationships")
+                && refused.err.contains("--accept-loss"),
+            "{refused:?}"
+        );
+    }
+    assert!(kept().contains("g,P36500D"));
+    set(&["--keep", "90d", "--accept-loss"]).success();
+    assert!(kept().contains("g,P90D"));
+}
+
+#[test]
+fn a_command_on_a_data_directory_cannot_write_the_system_graph() {
+    let retrograph = Retrograph::with_graph();
+    retrograph.file("x.csv", "id:ID\n1\n");
+    for command in [
+        &["query", "system", "MATCH (g:Graph) DELETE g"][..],
+        &["query", "system", "CREATE INDEX FOR (x:X) ON (x.y)"],
+        &["undo", "system", "1"],
+        &["import", "csv", "--graph", "system", "--nodes", "x.csv"],
+    ] {
+        let outcome = retrograph.run(command);
+        assert!(
+            outcome.code != 0 && outcome.err.contains("system"),
+            "{outcome:?}"
+        );
+    }
+    retrograph
+        .run(&["query", "system", "CREATE DATABASE other"])
+        .success();
 }
 
 #[test]
@@ -606,4 +639,46 @@ fn log_and_blame_mark_a_time_that_an_import_asserted() {
         let old = told.lines().find(|row| row.contains("2020-01-01"));
         assert!(old.is_some_and(|row| row.ends_with(",true")), "{told}");
     }
+}
+
+#[test]
+fn a_comment_ends_at_any_kind_of_line_end() {
+    let retrograph = Retrograph::with_graph();
+    for end in ["\n", "\r\n", "\r"] {
+        retrograph.file(
+            "q.cypher",
+            &["// One", "CREATE (:A); // Two", "CREATE (:A);", ""].join(end),
+        );
+        retrograph
+            .run(&["query", "g", "--file", "q.cypher"])
+            .success();
+    }
+    assert_eq!(
+        retrograph
+            .query("MATCH (a:A) RETURN count(a) AS n")
+            .success(),
+        "n\n6\n"
+    );
+}
+
+#[test]
+fn an_export_that_fails_leaves_the_one_before_it() {
+    let retrograph = Retrograph::with_graph();
+    retrograph
+        .query("UNWIND range(1, 20000) AS i CREATE (:N {text: 'a long enough text ' + i})")
+        .success();
+    retrograph.file("g.jsonl", "last night");
+    let program = env!("CARGO_BIN_EXE_retrograph");
+    let line = "trap '' XFSZ; ulimit -f 1024; exec \"$0\" export g --to g.jsonl --data data";
+    let ended = std::process::Command::new("sh")
+        .args(["-c", line, program])
+        .current_dir(retrograph.directory())
+        .output()
+        .unwrap();
+    assert!(!ended.status.success());
+    assert_eq!(
+        std::fs::read_to_string(retrograph.directory().join("g.jsonl")).unwrap(),
+        "last night"
+    );
+    assert!(!retrograph.directory().join("g.jsonl.partial").exists());
 }

@@ -13,6 +13,7 @@ use crate::terminal;
 pub struct Csv<'w> {
     out: &'w mut dyn Write,
     formulas: Formulas,
+    is_for_spreadsheet: bool,
     formula_count: u64,
     /// The line that is being made.
     line: Vec<u8>,
@@ -23,14 +24,23 @@ impl<'w> Csv<'w> {
         Self {
             out,
             formulas,
+            is_for_spreadsheet: false,
             formula_count: 0,
             line: Vec::new(),
         }
     }
 
+    /// Also marks the encoding, and the texts that a spreadsheet would take for numbers, dates or truth values.
+    pub fn for_spreadsheet(self) -> Self {
+        Self {
+            is_for_spreadsheet: true,
+            ..self
+        }
+    }
+
     pub fn head(&mut self, columns: &[Arc<str>]) -> io::Result<()> {
         // Without a byte order mark, Excel reads a file in the code page of the system.
-        if self.formulas == Formulas::Marked {
+        if self.is_for_spreadsheet {
             self.line.extend("\u{FEFF}".bytes());
         }
         for column in columns {
@@ -61,7 +71,9 @@ impl<'w> Csv<'w> {
 
     fn push_text(&mut self, text: &str) {
         match self.formulas {
-            Formulas::Marked if needs_apostrophe(text) => {
+            Formulas::Marked
+                if is_formula(text) || self.is_for_spreadsheet && needs_apostrophe(text) =>
+            {
                 return self.push(&format!("'{text}"), false);
             }
             Formulas::Marked => {}

@@ -30,8 +30,11 @@ pub enum Format {
     Json,
     /// RFC 4180 with a header; lists, maps and elements as JSON
     Csv,
-    /// CSV with an apostrophe before texts that a spreadsheet would take for formulas, such as =1+1
+    /// CSV with an apostrophe before texts that a spreadsheet would change, such as =1+1 or 007
     Spreadsheet,
+    /// CSV for programs that is also safe to open: only formulas get an apostrophe.
+    #[value(skip)]
+    Guarded,
 }
 
 impl Format {
@@ -89,7 +92,8 @@ impl<'w> Printer<'w> {
             Format::Table => Sheet::Table(Table::new(out, width_max)),
             Format::Json => Sheet::Json(out),
             Format::Csv => Sheet::Csv(Csv::new(out, Formulas::Counted)),
-            Format::Spreadsheet => Sheet::Csv(Csv::new(out, Formulas::Marked)),
+            Format::Guarded => Sheet::Csv(Csv::new(out, Formulas::Marked)),
+            Format::Spreadsheet => Sheet::Csv(Csv::new(out, Formulas::Marked).for_spreadsheet()),
         };
         Self {
             columns: Vec::new(),

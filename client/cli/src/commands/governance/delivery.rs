@@ -182,6 +182,9 @@ impl<'a> Sender<'a> {
             }
             None => {}
         }
+        if destinations.is_empty() {
+            return Ok(());
+        }
         // Receivers drop repeated ids, so those of another database, and of another page of an unfinished week, must differ.
         let mut identity = String::from_utf8_lossy(
             &self

@@ -113,7 +113,7 @@ fn metering(locate: Locate<'_>, arguments: &UsageArguments) -> Result<(), Failur
             system.print(&format!("{TOTALS} {columns}"), Format::Table)?;
         }
         Metering::Json => system.print(TOTALS, Format::Json)?,
-        Metering::Csv => system.print(TOTALS, Format::Spreadsheet)?,
+        Metering::Csv => system.print(TOTALS, Format::Guarded)?,
         Metering::Cloudevents => cloud_events(&system, &arguments.source)?,
     }
     match system

@@ -364,7 +364,8 @@ fn server_procedures(host: &Arc<Host>) -> Vec<Procedure> {
                 };
                 sink(vec![id, text(context.caller.origin.database()), created])
             },
-        ),
+        )
+        .needing(Needs::LOGIN),
         procedure(
             "dbms.showCurrentUser",
             "Who runs this statement.",
