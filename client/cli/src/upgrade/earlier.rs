@@ -24,7 +24,7 @@ pub struct Release {
 }
 
 /// The releases, oldest first.
-static RELEASES: [Release; 2] = [
+static RELEASES: [Release; 3] = [
     Release {
         commit: "dadd8fc",
         format: 1,
@@ -34,6 +34,11 @@ static RELEASES: [Release; 2] = [
         commit: "dceee60",
         format: 5,
         interfaces: include_str!("releases/dceee60.tsv"),
+    },
+    Release {
+        commit: "0f86f95a",
+        format: 10,
+        interfaces: include_str!("releases/0f86f95a.tsv"),
     },
 ];
 
@@ -220,9 +225,9 @@ mod tests {
     fn only_the_incompatible_changes_of_later_releases_are_listed() {
         let changelog = "## New\n### Breaking\n\n- **One** [a](b)\n  goes [c](d) on.\n### Fixed\n- No\n## Commit abc\n### Breaking\n- Old\n";
         assert_eq!(incompatible_changes(changelog, "abc"), ["One a goes c on."]);
-        let [since_first, since_second] = RELEASES
+        let [since_first, since_second, since_third] = RELEASES
             .each_ref()
             .map(|release| incompatible_changes(CHANGELOG, release.commit).len());
-        assert!(since_first > since_second && since_second > 0);
+        assert!(since_first > since_second && since_second > since_third && since_third > 0);
     }
 }
