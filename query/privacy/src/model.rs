@@ -200,6 +200,24 @@ impl Model {
             .collect()
     }
 
+    /// For each property with bounds, a query that returns how many values it has, and how many of them lie outside.
+    #[must_use]
+    pub fn clamps(&self) -> Vec<(Arc<str>, String)> {
+        let query = |(name, [low, high]): (&Arc<str>, &[i64; 2])| {
+            let (label, key) = name
+                .split_once('.')
+                .map(|(label, key)| (quoted(label), quoted(key)))?;
+            let values = format!(
+                "MATCH (n:{label}) RETURN n.{key} AS value UNION ALL MATCH ()-[n:{label}]->() RETURN n.{key} AS value"
+            );
+            let text = format!(
+                "CALL () {{ {values} }} RETURN count(value), count(CASE WHEN value < {low} OR value > {high} THEN 1 END)"
+            );
+            Some((Arc::clone(name), text))
+        };
+        self.bounds.iter().filter_map(query).collect()
+    }
+
     fn check_labels(&self) -> Result<(), Refused> {
         let mut private = BTreeSet::from([&self.unit]);
         for Ownership { owner, owned, .. } in &self.owns {

@@ -276,5 +276,16 @@ fn check(
             )));
         }
     }
+    for (name, query) in model.clamps() {
+        if let [
+            Output::Value(Value::Int(all)),
+            Output::Value(Value::Int(outside @ 1..)),
+        ] = &first_row(&query)?[..]
+        {
+            cut_off.push(Value::string(format!(
+                "`bounds` clamps {outside} of {all} values of `{name}`"
+            )));
+        }
+    }
     Ok(cut_off)
 }

@@ -19,7 +19,7 @@ const DATA: &str = "UNWIND range(1, 200) AS i CREATE (p:Person {name: 'p' + i, a
     (p)-[:OWNS]->(:Account {balance: 10}), (p)-[:OWNS]->(:Account {balance: 30}) \
     WITH count(*) AS done CREATE (:Person {name: 'canary', age: 99, city: 'canary town'})";
 
-const MODEL: &str = "CALL privacy.declare('g', {unit: 'Person', owns: ['(:Person)-[:OWNS]->(:Account)'], rowsPerUnit: 2, \
+const MODEL: &str = "CALL privacy.declare('g', {unit: 'Person', owns: ['(:Person)-[:OWNS]->(:Account)'], rowsPerUnit: 2, groupsPerUnit: 1, \
     bounds: {`Person.age`: [0, 100], `Account.balance`: [0, 50]}, keys: {`Person.city`: ['Oslo', 'Riga', 'Bern']}})";
 
 /// A server with a release of [`DATA`]. `ana` and `ben` may only run private queries, and their tenant has this budget.
@@ -225,7 +225,7 @@ fn a_version_that_contradicts_the_model_is_not_released() {
     );
     root.is_refused(
         "CALL privacy.release('g', 'second')",
-        "2 nodes with the label `Account` have more than one owner",
+        "2 elements with the label `Account` have more than one owner",
     );
     root.rows("MATCH (p:Person {name: 'p1'}) SET p:Account");
     root.is_refused("CALL privacy.release('g', 'second')", "both the labels");
@@ -233,5 +233,37 @@ fn a_version_that_contradicts_the_model_is_not_released() {
     assert_eq!(
         root.value("CALL privacy.release('g', 'second', 1)"),
         Value::Int(1)
+    );
+}
+
+#[test]
+fn limits_that_bias_an_answer_are_stated_by_the_owner_and_told_to_both_sides() {
+    let (fixture, mut root) = server("{epsilon: 100, period: 'total'}");
+    root.is_refused(
+        &MODEL.replace("rowsPerUnit: 2,", ""),
+        "must state `rowsPerUnit`",
+    );
+    root.rows(&MODEL.replace("rowsPerUnit: 2", "rowsPerUnit: 1"));
+    let cut_off = root.value("CALL privacy.release('g', 'second') YIELD cutOff RETURN cutOff[0]");
+    assert_eq!(
+        cut_off,
+        "`rowsPerUnit` leaves out 200 of 400 `Account` nodes; one unit owns 2".into()
+    );
+    root.rows(&MODEL.replace("[0, 50]", "[0, 20]"));
+    let clamped = root.value("CALL privacy.release('g', 'narrow') YIELD cutOff RETURN cutOff[0]");
+    assert_eq!(
+        clamped,
+        "`bounds` clamps 200 of 400 values of `Account.balance`".into()
+    );
+    let counted = "PRIVATE EPSILON 1 MATCH (:Person)-[:OWNS]->(:Account) RETURN count(*)";
+    let (_, summary) = User::of(&fixture, "ana").ask(counted).unwrap();
+    assert!(
+        format!("{summary:?}").contains("at most 2 rows of one unit count"),
+        "{summary:?}"
+    );
+    root.rows("MATCH (a:Account) WITH a LIMIT 1 SET a.balance = 0.49");
+    root.is_refused(
+        "CALL privacy.release('g', 'third')",
+        "have a fraction in `Account.balance`",
     );
 }
