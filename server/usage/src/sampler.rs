@@ -26,20 +26,23 @@ const REPLAY_TIME: Duration = Duration::from_secs(10);
 /// What came of a sampled receipt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sampled {
-    /// Its proof is right, and its query, if it repeats, gave the same answer.
+    /// Its proof is right, and its query gave the same answer.
     Verified,
     /// Its proof is wrong, or its query gave another answer.
     Failed,
     /// It could not be judged: its version was pruned, its data was erased, or the replay took too long.
     Skipped,
+    /// Its proof is right, but its query does not repeat.
+    NotReplayable,
 }
 
 impl Sampled {
     /// All there are, with their names.
-    pub const ALL: [(Self, &str); 3] = [
+    pub const ALL: [(Self, &str); 4] = [
         (Self::Verified, "verified"),
         (Self::Failed, "failed"),
         (Self::Skipped, "skipped"),
+        (Self::NotReplayable, "not_replayable"),
     ];
 }
 
@@ -50,7 +53,7 @@ pub struct Sampler {
     started: SystemTime,
     /// Up to when the receipts of each graph were looked at, and the part of a receipt that is still to be sampled.
     progress: Mutex<HashMap<Arc<str>, (SystemTime, f64)>>,
-    counts: [AtomicU64; 3],
+    counts: [AtomicU64; 4],
     cancel: CancelToken,
 }
 
@@ -106,7 +109,7 @@ impl Sampler {
             *owed += receipts as f64 * self.share;
             let wanted = owed.ceil();
             *owed -= wanted;
-            let mut found = [0; 3];
+            let mut found = [0; 4];
             for request in database
                 .traffic(&graph, from, (wanted as u64).min(SAMPLE_MAX))?
                 .requests
@@ -163,7 +166,8 @@ impl Sampler {
         };
         Ok(
             match database.verdict_on(graph, statement, opening, ending) {
-                Ok(Verdict::Identical | Verdict::NotReplayable) => Ok(Sampled::Verified),
+                Ok(Verdict::Identical) => Ok(Sampled::Verified),
+                Ok(Verdict::NotReplayable) => Ok(Sampled::NotReplayable),
                 Ok(Verdict::Differs) => Err("its query gives another answer".to_owned()),
                 Err(
                     error @ (ReplayError::Opening

@@ -179,7 +179,7 @@ fn the_sampler_finds_a_receipt_whose_answer_is_not_that_of_its_query() {
         sampler.round(&database, None).unwrap();
         Sampled::ALL.map(|(end, _)| sampler.count(end))
     };
-    assert_eq!(counts(), [2, 0, 0]);
+    assert_eq!(counts(), [1, 0, 0, 1]);
 
     let mut forged = database
         .traffic(&graph, started, 2)
@@ -198,5 +198,35 @@ fn the_sampler_finds_a_receipt_whose_answer_is_not_that_of_its_query() {
             private: &private,
         }])
         .unwrap();
-    assert_eq!(counts(), [2, 1, 0]);
+    assert_eq!(counts(), [1, 1, 0, 1]);
+}
+
+#[test]
+fn a_run_that_is_killed_before_its_first_write_is_a_gap_with_lost_counts() {
+    let folder = TempDir::new().unwrap();
+    let (database, meter) = (open(&folder, "data"), Arc::new(Meter::default()));
+    let record = UsageRecord(&database);
+    let start = |at| Recorder::new(Arc::clone(&database), Arc::clone(&meter), 1, SystemTime(at));
+    count(&meter, Ending::Done);
+    start(HOUR)
+        .write(SystemTime(HOUR + 10), true, None, |batch| {
+            record.store(batch)
+        })
+        .unwrap();
+    drop(start(2 * HOUR));
+    let mut third = start(3 * HOUR);
+    assert!(third.has_lost_runs());
+    third
+        .write(SystemTime(3 * HOUR + 10), false, None, |batch| {
+            record.store(batch)
+        })
+        .unwrap();
+    let gaps = record
+        .gaps(&(0..i64::MAX), SystemTime(3 * HOUR + 10))
+        .unwrap();
+    assert_eq!(
+        Vec::from_iter(gaps.iter().map(|gap| gap.was_stopped)),
+        [true, false]
+    );
+    assert!(!start(4 * HOUR).has_lost_runs());
 }
