@@ -229,7 +229,11 @@ impl Session {
             timeout: self.timeout,
             cancel,
             commit: CommitInfo {
-                actor: Arc::clone(&self.actor),
+                actor: if self.is_tool {
+                    format!("{} (mcp)", self.actor).into()
+                } else {
+                    Arc::clone(&self.actor)
+                },
                 purpose: self.purpose.clone(),
                 source: self.source.clone(),
                 activity: self.activity.clone(),

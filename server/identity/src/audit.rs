@@ -82,7 +82,8 @@ impl Directory {
     }
 
     /// The latest changes, the last first, and whether there are older ones; not the records of failed logins.
-    /// With a `tenant`, only those that concern it or that its users made. `check` is asked now and then whether to go on.
+    /// With a `tenant`, only those that concern it or that its users made. The default tenant has the administrators, who act
+    /// for all tenants, so its users do not count. `check` is asked now and then whether to go on.
     ///
     /// # Errors
     /// If the system graph cannot be read.
@@ -94,6 +95,10 @@ impl Directory {
     ) -> Result<(Vec<AuditedChange>, bool), DirectoryError> {
         let snapshot = self.snapshot()?;
         let names = snapshot.names_by_id();
+        let last_tenants = tenant
+            .map(|_| self.database().last_tenants())
+            .transpose()?
+            .unwrap_or_default();
         let mut found = Vec::new();
         let mut version = self.system().latest();
         while version.0 > 0 {
@@ -115,13 +120,18 @@ impl Directory {
                 let is_wanted = match tenant {
                     None => true,
                     Some(tenant) => {
-                        snapshot
-                            .users
-                            .values()
-                            .any(|user| user.id == change.actor && *user.tenant == *tenant)
-                            || concerned::tenants(self.database().system_graph(), version)
-                                .map_err(QueryError::from)?
-                                .contains(tenant)
+                        tenant != crate::DEFAULT_TENANT
+                            && snapshot
+                                .users
+                                .values()
+                                .any(|user| user.id == change.actor && *user.tenant == *tenant)
+                            || concerned::tenants(
+                                self.database().system_graph(),
+                                version,
+                                &last_tenants,
+                            )
+                            .map_err(QueryError::from)?
+                            .contains(tenant)
                     }
                 };
                 if is_wanted {

@@ -94,16 +94,14 @@ impl Identity {
     /// Whom a tool acts as in place of an administrator: a reader of one graph, who may also be its editor. Anybody else stays
     /// who they are.
     pub(crate) fn as_tool(&self, graph: &str, is_read_only: bool) -> Result<Option<Self>, Failure> {
-        let Self::User {
-            principal,
-            directory,
-        } = self
-        else {
-            return Ok(None);
+        let (principal, directory) = match self {
+            Self::Owner(actor) => return Ok(Some(Self::Owner(format!("{actor} (mcp)").into()))),
+            Self::User {
+                principal,
+                directory,
+            } if principal.is_operator => (principal, directory),
+            Self::User { .. } => return Ok(None),
         };
-        if !principal.is_operator {
-            return Ok(None);
-        }
         let roles = if is_read_only {
             &["reader"][..]
         } else {

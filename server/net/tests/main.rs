@@ -14,6 +14,7 @@ mod fixture;
 mod governance;
 mod grpc;
 mod http;
+mod isolation;
 mod log;
 mod policies;
 mod privacy;

@@ -1,6 +1,6 @@
 //! Which tenants a change of `system` concerns. That is derived from what the commit touched, so it holds for all past commits.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use retrograph_graph::ids::{ElementId, NodeId, Version};
@@ -13,6 +13,7 @@ use crate::DEFAULT_TENANT;
 pub(super) fn tenants(
     system: &Arc<Graph>,
     version: Version,
+    last: &LastTenants,
 ) -> Result<BTreeSet<Arc<str>>, GraphError> {
     let touched = system
         .commit_record(version)?
@@ -20,7 +21,7 @@ pub(super) fn tenants(
         .unwrap_or_default();
     let mut tenants = BTreeSet::new();
     for version in [Version(version.0 - 1), version] {
-        let state = State(system.read_at(version)?);
+        let state = State(system.read_at(version)?, last);
         for element in &touched {
             match *element {
                 ElementId::Node(node) => tenants.extend(state.tenant_of(node)?),
@@ -45,10 +46,13 @@ pub(super) fn tenants(
     Ok(tenants)
 }
 
-/// A version of `system`.
-struct State(GraphRead);
+/// The last tenant of each graph that was ever listed, by its group.
+type LastTenants = HashMap<u64, Option<Arc<str>>>;
 
-impl State {
+/// A version of `system`.
+struct State<'a>(GraphRead, &'a LastTenants);
+
+impl State<'_> {
     fn is(&self, node: NodeId, label: &str) -> Result<bool, GraphError> {
         let labels = self.0.labels_of(node)?.unwrap_or_default();
         Ok(self
@@ -97,6 +101,10 @@ impl State {
                 return self.tenant_of(graph);
             }
         }
-        Ok(None)
+        // The graph is dropped, or it is a fork that is not listed yet.
+        Ok(match value {
+            Value::Int(group) => self.1.get(&group.cast_unsigned()).cloned().flatten(),
+            _ => None,
+        })
     }
 }
