@@ -59,9 +59,15 @@ impl Database {
                 by,
                 format!("withdraw graph `{name}`, which could not be made"),
             );
-            match info.is_internal() {
-                true => registry::remove_internal(&self.engine, self.system.graph(), &info)?,
-                false => registry::remove(&self.engine, self.system.graph(), &info, by)?,
+            let withdrawn = match info.is_internal() {
+                true => registry::remove_internal(&self.engine, self.system.graph(), &info),
+                false => registry::remove(&self.engine, self.system.graph(), &info, by),
+            };
+            if withdrawn.is_err() {
+                return Err(DatabaseError::Unopened {
+                    graph: Arc::clone(&info.name),
+                    source: Box::new(error),
+                });
             }
             self.discard(GroupId(info.group), name);
             Err(error)

@@ -204,8 +204,8 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
             let request = request_of(arguments).map_err(failed)?;
             let periods = database.periods_after(&name, &request).map_err(failed)?;
             if request.deletes == Some(false) && request.hot.is_some() && periods.store.is_none() {
-                let warning = "the graph has no store, so a hot period moves nothing and deletes nothing; name a store with --store, \
-                               or delete older history with --keep";
+                let warning = "the graph has no store, so a hot period moves nothing, and no more history is deleted than before; name a \
+                               store with --store, or say with --keep when history is deleted";
                 return sink(vec![Value::Int(0), warning.into()]);
             }
             let Some(total) = periods.total else {

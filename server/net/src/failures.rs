@@ -92,6 +92,7 @@ pub fn of_database(error: &DatabaseError) -> Failure {
         | DatabaseError::IsAlias { .. }
         | DatabaseError::HasAliases { .. } => ErrorCode::ArgumentError,
         DatabaseError::Residency(_) => ErrorCode::Forbidden,
+        DatabaseError::Unopened { .. } => ErrorCode::CommitOutcomeUnknown,
         _ => ErrorCode::Unavailable,
     };
     Failure::new(code, chain(error))

@@ -44,12 +44,9 @@ impl UsageTasks {
         certificate: Option<Arc<Certificate>>,
     ) -> io::Result<Self> {
         let database = Arc::clone(&shared.database);
-        let thaw = move |is_last: bool| {
-            Ok(if is_last {
-                ()
-            } else {
-                retrograph_release::thaw_abandoned(&database)?
-            })
+        let thaw = move |is_last| match is_last {
+            true => Ok(()),
+            false => retrograph_release::thaw_abandoned(&database).map_err(Into::into),
         };
         let mut tasks = vec![Periodic::start(
             "retrograph-thaw",

@@ -315,6 +315,15 @@ pub enum DatabaseError {
         /// Why not.
         cause: String,
     },
+    /// A new graph is on the list, but its store could not be made.
+    #[error("graph `{graph}` is created, but cannot be used until the cause is removed")]
+    Unopened {
+        /// The graph.
+        graph: Arc<str>,
+        /// Why not.
+        #[source]
+        source: Box<Self>,
+    },
     /// A graph is to be dropped while the archive lacks its last commits.
     #[error("graph `{graph}` is not dropped, because the archive lacks its last commits: {cause}")]
     NotArchived {
@@ -359,6 +368,8 @@ impl DatabaseError {
         match self {
             Self::Registry(error) if error.may_be_done() => ErrorCode::CommitOutcomeUnknown,
             Self::Registry(RegistryError::Change(error)) => error.code(),
+            // A client would repeat the statement after a transient error, and be told that the graph exists.
+            Self::Unopened { .. } => ErrorCode::CommitOutcomeUnknown,
             Self::Registry(_)
             | Self::DataDir(_)
             | Self::Log { .. }

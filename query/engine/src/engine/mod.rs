@@ -66,7 +66,7 @@ use crate::base::restriction;
 use crate::base::restriction::{Restriction, ViewRequest};
 use crate::base::summary::Summary;
 use crate::engine::rewriter::Rewriter;
-use crate::exec::context::{Limits, read_only};
+use crate::exec::context::Limits;
 use crate::functions::{Procedure, Procedures};
 use crate::plan::Access;
 use crate::plan::Operator;
@@ -880,7 +880,7 @@ fn authorize(options: &RunOptions, prepared: &Prepared) -> Result<Caller, QueryE
     };
     // Tools ask in read mode what a statement would do.
     match is_refused && prepared.mode != Some(StatementMode::Explain) {
-        true => Err(read_only()),
+        true => Err(options.refusal_of_writes()),
         false => Ok(caller),
     }
 }

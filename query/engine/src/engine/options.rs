@@ -153,6 +153,17 @@ impl RunOptions {
         self.name_state() || self.is_read_only || self.is_graph_protected
     }
 
+    /// Why a statement may not write.
+    pub(crate) fn refusal_of_writes(&self) -> QueryError {
+        if self.name_state() || self.is_read_only {
+            return crate::exec::context::read_only();
+        }
+        let message = "this query may only read: the graph `system` is changed by administration commands alone";
+        crate::RuntimeError::new(crate::RuntimeKind::SemanticError, "ReadOnly", message)
+            .with_code(retrograph_errors::ErrorCode::ReadOnly)
+            .into()
+    }
+
     /// What a transaction is committed with, if it may be.
     pub(super) fn commit_of(&self, transaction: &Transaction) -> Result<CommitInfo, CommitError> {
         let mut commit = self.commit.clone();

@@ -118,7 +118,7 @@ impl Run<'_> {
         }
         prepared.announce(sink)?;
         if prepared.plan.access != Access::Read && options.protects_data() {
-            return Err(read_only());
+            return Err(options.refusal_of_writes());
         }
         if prepared.plan.commits {
             check_commit(&options.commit)?;
