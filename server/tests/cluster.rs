@@ -14,6 +14,7 @@ use retrograph_raft::{
 };
 use retrograph_server::{
     Caches, DataDirError, Database, DatabaseError, Leader, Member, MemberIdentity, OpenOptions,
+    OtherMembers, Use,
 };
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -40,6 +41,8 @@ struct Wires(Arc<Mutex<Ends>>);
 struct Ends {
     databases: BTreeMap<MemberId, Weak<Database>>,
     cut: HashSet<MemberId>,
+    /// Two members that do not reach each other.
+    apart: Option<[MemberId; 2]>,
     /// Who gets no requests about the groups behind one.
     late: Option<(MemberId, GroupId)>,
 }
@@ -57,6 +60,9 @@ impl Transport for Wire {
             let is_late = |(member, last)| member == to.member && group > last;
             let is_cut = ends.cut.contains(&from)
                 || ends.cut.contains(&to.member)
+                || ends
+                    .apart
+                    .is_some_and(|pair| pair.contains(&from) && pair.contains(&to.member))
                 || ends.late.is_some_and(is_late);
             let database = ends.databases.get(&to.member).and_then(Weak::upgrade);
             database
@@ -564,4 +570,57 @@ fn the_directory_of_a_member_is_opened_as_nothing_else() {
         "{refused}"
     );
     assert!(Database::found_cluster(&directory, OpenOptions::default(), "again:1").is_err());
+}
+
+#[test]
+fn a_member_that_loses_the_leader_of_the_cluster_authorizes_nothing_and_gives_up_its_graphs() {
+    let cluster = Cluster::of_three();
+    let (first, leader) = cluster.leader();
+    let others = Vec::from_iter(cluster.running.iter().filter(|(id, _)| **id != first));
+    let [(&cut_off, database), (&third, _)] = others[..] else {
+        panic!("there are three")
+    };
+    let (group, graph) = (
+        database.group_named("old").unwrap(),
+        database.graph("old").unwrap(),
+    );
+    leader.note_others(OtherMembers {
+        delegated: [(group, cut_off)].into(),
+        ..OtherMembers::default()
+    });
+    database.note_others(OtherMembers {
+        in_touch: [first, third].into(),
+        all_await_leases: true,
+        ..OtherMembers::default()
+    });
+    let hand_over = |_| {
+        leader
+            .hand_over(group, cut_off)
+            .map_err(|error| error.to_string())
+    };
+    eventually("the graph is delegated", || {
+        database.confirm_rules(Use::Write).ok()?;
+        database.accept_delegation(group, hand_over).ok()
+    });
+
+    cluster.wires.0.lock().unwrap().apart = Some([first, cut_off]);
+    leader.note_others(OtherMembers::default());
+    eventually("its lease ends", || {
+        (!database.are_rules_current(Use::Read)).then_some(())
+    });
+    database.trust_stale_users(true);
+    assert!(
+        database.confirm_rules(Use::Read).is_ok() && database.confirm_rules(Use::Write).is_err()
+    );
+    eventually("it gives the graph up", || {
+        (!graph.is_leading()).then_some(())
+    });
+    eventually("the others take writes", || {
+        run(leader, "old", "CREATE (:New)").ok()
+    });
+
+    cluster.wires.0.lock().unwrap().apart = None;
+    eventually("it has the rules again", || {
+        database.confirm_rules(Use::Write).ok()
+    });
 }

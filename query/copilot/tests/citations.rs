@@ -87,3 +87,13 @@ fn every_damage_breaks_a_citation() {
         assert_eq!(site.owner(&text), "broken", "{given}");
     }
 }
+
+#[test]
+fn a_citation_of_a_version_that_retention_has_removed_is_unverified() {
+    let site = Site::new();
+    let citation = site.cite("who directed the hunters");
+    site.owner("CREATE (:X)");
+    let graph = site.database.graph("films").unwrap();
+    graph.retain_from(graph.latest()).unwrap();
+    assert!(site.check(None, &citation).starts_with("unverified"));
+}

@@ -250,3 +250,76 @@ fn a_question_in_the_other_direction_is_not_answered() {
         assert_eq!(site.ask(question), "kind", "{question}");
     }
 }
+
+#[test]
+fn a_question_that_only_resembles_a_declared_one_is_refused() {
+    let site = Site::new();
+    site.owner("MATCH (a {name: 'Dick Powell'}), (b {name: 'John Woo'}) CREATE (a)-[:PAID {sum: 5}]->(b), (a)-[:OWNS]->(b)");
+    for (name, wording, query) in [
+        (
+            "payers",
+            "who paid {Person}",
+            "MATCH (a)-[:PAID]->(b) WHERE b = $Person RETURN a.name",
+        ),
+        (
+            "largest",
+            "what is the largest payment to {Person}",
+            "MATCH ()-[p:PAID]->(b) WHERE b = $Person RETURN p.sum ORDER BY p.sum DESC LIMIT 1",
+        ),
+        (
+            "owners",
+            "who owns {Person}",
+            "MATCH (a)-[:OWNS]->(b) WHERE b = $Person RETURN a.name",
+        ),
+    ] {
+        site.owner(&format!(
+            "CALL copilot.define('{name}', ['{wording}'], '{query}')"
+        ));
+    }
+    assert_eq!(site.ask("who paid john woo"), "[[Dick Powell]]");
+    for question in [
+        "who has john woo paid",
+        "which payments to john woo",
+        "who owns the owner of john woo",
+        "who owns who owns john woo",
+        "who owned john woo",
+    ] {
+        assert_eq!(site.ask(question), "kind", "{question}");
+    }
+}
+
+#[test]
+fn a_name_is_found_in_the_order_of_lists_and_its_absence_is_no_answer() {
+    let site = Site::new();
+    site.owner("MATCH (m {name: 'The Hunters'}) CREATE (m)-[:DIRECTED_BY]->(:Person {name: 'DOE, Jane'}), (:Movie {name: 'Lost Reel'})");
+    site.owner("MATCH (m {name: 'Lost Reel'}) DELETE m");
+    assert_eq!(
+        site.ask("what film was directed by jane doe"),
+        "[[The Hunters]]"
+    );
+    for (question, hint) in [
+        ("who directed enemy", "did you mean \"The Enemy Below\""),
+        ("who directed lost reel", "existed earlier"),
+        ("who directed zzz", "another spelling"),
+    ] {
+        let reason = site.reply(None, question, "reason");
+        assert!(reason.contains(hint), "{question}: {reason}");
+    }
+}
+
+#[test]
+fn a_user_is_not_listed_the_questions_about_what_a_policy_hides() {
+    let site = Site::new();
+    let listed = || {
+        site.run(
+            Some("ana"),
+            "films",
+            "CALL copilot.list() YIELD name RETURN count(*) > 0",
+            "",
+        )
+        .unwrap()
+    };
+    assert_eq!(listed(), "true");
+    site.owner("DENY TRAVERSE ON GRAPH films NODES Person, Movie TO fan");
+    assert_eq!(listed(), "false");
+}

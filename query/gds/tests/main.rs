@@ -165,6 +165,18 @@ fn a_projection_is_its_users_own_and_ends_with_their_policy() {
 }
 
 #[test]
+fn a_projection_ends_when_a_commit_hides_something_from_its_user() {
+    let (site, ana) = (Site::new(), Some("ana"));
+    site.owner("DENY TRAVERSE ON GRAPH g NODES Secret TO analyst");
+    site.run(ana, PROJECT).unwrap();
+    let degrees = "CALL gds.degree.stream('p') YIELD score RETURN count(*)";
+    site.owner("MATCH (n {id: 1}) SET n.seen = true CREATE (:N:Secret)");
+    assert_eq!(site.run(ana, degrees).unwrap(), "3");
+    site.owner("MATCH (n {id: 2}) SET n:Secret");
+    site.refuses(ana, degrees, "does not exist");
+}
+
+#[test]
 fn projections_count_against_the_memory_until_they_are_dropped() {
     let site = Site::new();
     site.owner("UNWIND range(1, 5000) AS id CREATE (:M)-[:R]->(:M)");

@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, Member, eventually, only, run};
 
 const GRAPHS: [&str; 6] = ["neo4j", "g1", "g2", "g3", "g4", "g5"];
 
-fn with_six_graphs(first: Member) -> Cluster {
+pub(super) fn with_six_graphs(first: Member) -> Cluster {
     let cluster = Cluster::around(first);
     for graph in &GRAPHS[1..] {
         cluster
@@ -35,7 +35,7 @@ fn leaders(cluster: &Cluster, asked: usize) -> Option<BTreeMap<String, usize>> {
 }
 
 /// Waits until the members lead so many graphs each.
-fn led_by(
+pub(super) fn led_by(
     cluster: &Cluster,
     asked: usize,
     is_wanted: impl Fn([usize; 3]) -> bool,
@@ -50,14 +50,19 @@ fn led_by(
     })
 }
 
-fn query(cluster: &Cluster, member: usize, graph: &str, text: &str) -> String {
+pub(super) fn query(cluster: &Cluster, member: usize, graph: &str, text: &str) -> String {
     cluster
         .run(member, &["query", graph, text, "--output", "csv"])
         .success()
         .to_owned()
 }
 
-fn by_driver(cluster: &Cluster, member: usize, graph: &str, text: &str) -> Vec<Vec<Value>> {
+pub(super) fn by_driver(
+    cluster: &Cluster,
+    member: usize,
+    graph: &str,
+    text: &str,
+) -> Vec<Vec<Value>> {
     let (mut client, mut statement) = (cluster.connect(member), run(text, Mode::Write));
     statement.extra.database = Some(graph.to_owned());
     client.ask(statement).expect("sent");

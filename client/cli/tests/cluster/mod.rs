@@ -5,6 +5,7 @@ mod cold;
 mod copies;
 mod copilot;
 mod custody;
+mod delegated;
 mod history;
 mod imports;
 mod leaders;

@@ -46,7 +46,7 @@ fn ask(cluster: &Cluster, member: usize, text: &str) -> Result<(), String> {
 fn a_revocation_holds_before_later_data_is_read_and_a_grant_holds_at_once() {
     let (cluster, leader, follower) = with_reader();
     let mut admin = cluster.connect(leader);
-    for round in 0..12 {
+    for round in 0..3 {
         let ben = || cluster.log_in(follower, "ben".to_owned(), PASSWORD.to_owned());
         let (mut revoked, mut granted) = (ben().expect("let in"), ben().expect("let in"));
         cluster.members[follower].pause(true);

@@ -156,6 +156,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_mistake_in_a_schema_command_is_the_clients() {
+        for code in [
+            ErrorCode::IndexDropFailed,
+            ErrorCode::ConstraintDropFailed,
+            ErrorCode::ConstraintCreationFailed,
+        ] {
+            assert!(matches!(End::of(code), End::ClientError));
+        }
+    }
+
+    #[test]
     fn requests_are_counted_by_end_and_time() {
         let register = Register::default();
         let runs = register.requests("bolt", "run");

@@ -112,7 +112,7 @@ fn a_wrong_file_is_refused_with_its_line_and_changes_nothing() {
         );
     }
     root.is_refused(
-        &apply(""),
+        &apply("manages = ['users']"),
         "no user with a password would have the role `admin`",
     );
     assert_eq!(exported(&mut root), before);
@@ -176,4 +176,16 @@ fn a_file_names_a_graph_by_its_alias_so_that_a_release_is_no_drift() {
         "CALL release.promote('shop', {force: 'trial', way: 'alias'})",
     ]);
     assert_eq!(planned(&mut root, &file, "size(changes)"), "0");
+}
+
+#[test]
+fn a_file_without_manages_leaves_the_sections_alone_that_it_does_not_have() {
+    let (_fixture, mut root) = server();
+    root.does(&["CALL tenant.create('acme')", &apply("[roles.clerk]\n")]);
+    assert_eq!(
+        root.sees("CALL tenant.list() YIELD name WHERE name = 'acme' RETURN name"),
+        "acme"
+    );
+    assert_eq!(planned(&mut root, "", "size(changes)"), "0");
+    assert!(exported(&mut root).contains("manages = ["));
 }

@@ -97,7 +97,16 @@ fn denials_that_rise_after_a_change_are_found_with_their_cause() {
     );
     let forecast = "CALL usage.forecast(14, 'acme') YIELD kind";
     assert_eq!(root.sees(forecast), "");
+    // These may have come before the change.
     plant(&fixture, "acme", this(HOUR), denied(50), Host::default());
+    assert_eq!(root.sees(forecast), "");
+    plant(
+        &fixture,
+        "acme",
+        this(HOUR) + HOUR,
+        denied(50),
+        Host::default(),
+    );
     assert_eq!(root.sees(forecast), "denials");
     let causes = root.sees("CALL usage.why(datetime()) YIELD kind, user, details WHERE user = 'root' AND kind <> 'job' RETURN kind, details");
     assert!(

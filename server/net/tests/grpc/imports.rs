@@ -179,3 +179,45 @@ async fn a_table_whose_parts_do_not_fit_is_refused_and_nothing_of_it_is_loaded()
     }
     assert!(answer(&line, "MATCH (n) RETURN n").await.is_empty());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_whose_client_keeps_sending_is_cancelled() {
+    let fixture = with_grpc(|_| {});
+    let line = line(&fixture).await;
+    let options = v1::ImportOptions {
+        graph: "g".to_owned(),
+        job: "job".to_owned(),
+        changes_per_commit: 1,
+        ..v1::ImportOptions::default()
+    };
+    let batch = |number: i64| {
+        Sent::Batch(v1::ImportBatch {
+            changes: vec![person(&number.to_string(), number)],
+            ..v1::ImportBatch::default()
+        })
+    };
+    let sent = [Sent::Options(options)].into_iter().chain((0..).map(batch));
+    let sent = tokio_stream::iter(sent.map(|part| v1::ImportRequest { part: Some(part) }));
+    let mut answers = ImportsClient::new(line.clone())
+        .import(sent)
+        .await
+        .unwrap()
+        .into_inner();
+    while !matches!(
+        answers.message().await.unwrap().unwrap().part,
+        Some(Part::Progress(_))
+    ) {}
+    let cancel = v1::CancelJobRequest {
+        job_id: "import:g:job".to_owned(),
+    };
+    v1::jobs_client::JobsClient::new(line.clone())
+        .cancel_job(cancel)
+        .await
+        .unwrap();
+    let ended = loop {
+        if let Err(status) = answers.message().await {
+            break status;
+        }
+    };
+    assert_eq!(ended.code(), tonic::Code::Cancelled);
+}
