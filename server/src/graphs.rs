@@ -53,7 +53,7 @@ impl Database {
             &founders,
             by.clone(),
         )?;
-        let graph = self.open_graph(&info).or_else(|error| {
+        let graph = self.open_graph(&info).map_err(|error| {
             // A graph that stayed on the list would make the next attempt fail with "exists already".
             let by = doing(
                 by,
@@ -64,13 +64,13 @@ impl Database {
                 false => registry::remove(&self.engine, self.system.graph(), &info, by),
             };
             if withdrawn.is_err() {
-                return Err(DatabaseError::Unopened {
+                return DatabaseError::Unopened {
                     graph: Arc::clone(&info.name),
                     source: Box::new(error),
-                });
+                };
             }
             self.discard(GroupId(info.group), name);
-            Err(error)
+            error
         })?;
         if self.member.is_some() {
             self.found(GroupId(info.group), founders);
@@ -103,8 +103,8 @@ impl Database {
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         let listed = self.known(name)?;
-        // A restored graph has its holds in its own log.
-        let graph = self.graph(name).ok().filter(|graph| self.is_current(graph));
+        // A restored graph has its holds in its own log. This also waits for an election.
+        let graph = self.current_graph(name).ok();
         self.check_not_held(&listed)?;
         let pause = self.archive_to_end(&listed, graph.as_ref())?;
         let opening = self.opening.lock();
@@ -123,9 +123,8 @@ impl Database {
             drop((opening, pause));
             return self.remove_graph(name, drops_aliases, by);
         }
-        drop(pause);
         self.discard(GroupId(info.group), name);
-        drop(opening);
+        drop((opening, pause));
         self.spread_rules();
         Ok(())
     }
@@ -145,20 +144,15 @@ impl Database {
         };
         let wait = || {
             repositories
-                .await_archive(info)
+                .await_archive(info, true)
                 .map_err(|cause| DatabaseError::NotArchived {
                     graph: Arc::clone(&info.name),
                     cause: chain(&*cause),
                 })
         };
         let Some(graph) = current else {
-            let is_elsewhere =
-                matches!(self.graph(&info.name), Err(DatabaseError::Elsewhere { .. }));
-            return if is_elsewhere {
-                wait().map(|()| None)
-            } else {
-                Ok(None)
-            };
+            let is_led_elsewhere = self.is_elsewhere_with_majority(&info.name);
+            return is_led_elsewhere.then(wait).transpose().map(|_| None);
         };
         let Some(group) = self
             .group_of(graph)

@@ -176,9 +176,13 @@ impl Database {
                         .max_by_key(|file| file.until)
                         .map(|file| Arc::clone(&file.store));
                 }
-                // Only a copy can have cold files that `system` does not know of.
+                // Only a copy can have cold files that `system` does not know of, and they matter only if the request does not
+                // say whether to delete.
                 Err(DatabaseError::Elsewhere { .. })
-                    if info.incarnation == 1 || request.hot.is_none() => {}
+                    if info.incarnation == 1
+                        || request.hot.is_none()
+                        || request.store.is_some()
+                        || request.deletes.is_some() => {}
                 Err(error) => return Err(error),
             }
         }

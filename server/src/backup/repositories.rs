@@ -102,11 +102,16 @@ pub trait Repositories: Send + Sync {
     /// Whether the log is archived.
     fn has_archive(&self) -> bool;
 
-    /// Waits until the archive has all that is committed in a graph, whichever member leads it.
+    /// Waits until the archive has all that is committed in a graph, whichever member leads it. With `needs_backup`, the
+    /// graph is also backed up unless the archive continues a backup, without which it restores nothing.
     ///
     /// # Errors
     /// The archive is not that far after some seconds.
-    fn await_archive(&self, graph: &crate::GraphInfo) -> Result<(), RepositoryError>;
+    fn await_archive(
+        &self,
+        graph: &crate::GraphInfo,
+        needs_backup: bool,
+    ) -> Result<(), RepositoryError>;
 
     /// Tells the configured repository, if there is one, which legal holds are in force.
     ///

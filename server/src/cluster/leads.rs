@@ -88,6 +88,20 @@ impl Database {
         let _ = self.leads.recall.set(Box::new(recall));
     }
 
+    /// Whether a graph is on other members, of which a majority answers.
+    #[must_use]
+    pub fn is_elsewhere_with_majority(&self, name: &str) -> bool {
+        let Err(DatabaseError::Elsewhere { members, .. }) = self.graph(name) else {
+            return false;
+        };
+        let others = self.leads.others();
+        2 * members
+            .iter()
+            .filter(|member| !others.absent.contains(member))
+            .count()
+            > members.len()
+    }
+
     /// Notes what the other members have said.
     pub fn note_others(&self, others: OtherMembers) {
         *self.leads.others.lock() = Arc::new(others);

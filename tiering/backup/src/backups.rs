@@ -4,13 +4,16 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::fs;
 use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
+use std::time::Instant;
 
 use parking_lot::{Mutex, MutexGuard};
 use retrograph_engine::CancelToken;
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
+use retrograph_graph::background;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_objects::{Credentials, Objects};
 use retrograph_server::{
@@ -21,6 +24,7 @@ use tempfile::TempDir;
 use tracing::{info, warn};
 
 use crate::SYSTEM_GROUP;
+use crate::catalog::Catalog;
 use crate::error::{BackupError, Result};
 use crate::index::{Backup, Snapshot};
 use crate::job::{Job, POLL};
@@ -28,6 +32,7 @@ use crate::key::RepositoryKey;
 use crate::name;
 use crate::remote::{AskMember, Upload};
 use crate::repository::Repository;
+use crate::service::ARCHIVE_PATIENCE;
 use crate::service::Status;
 use crate::successes::Successes;
 
@@ -333,21 +338,19 @@ impl Backups {
         else {
             return Ok(());
         };
-        status.await_round(std::time::Instant::now() + crate::service::ARCHIVE_PATIENCE);
+        status.await_round(Instant::now() + ARCHIVE_PATIENCE);
         let listed = self
             .database
             .graphs()?
             .into_iter()
             .find(|info| *info.name == *request.graph);
         // A graph that is broken is restored as far as the archive goes, and the job says how far that is.
-        let is_usable = |info: &GraphInfo| match self.database.graph(&info.name) {
-            Ok(graph) => {
-                self.database.is_current(&graph)
-                    && !self.database.stopped_graphs().contains(&info.name)
-            }
-            Err(error) => matches!(error, DatabaseError::Elsewhere { .. }),
+        let is_usable = |info: &GraphInfo| {
+            !self.database.stopped_graphs().contains(&info.name)
+                && (self.database.recalled_graph(&info.name).is_ok()
+                    || self.database.is_elsewhere_with_majority(&info.name))
         };
-        match listed.filter(is_usable).map(|info| self.archive_all_of(&info)) {
+        match listed.filter(is_usable).map(|info| self.archive_all_of(&info, false)) {
             Some(Err(cause)) if request.as_of.is_none() && request.backup.is_none() => {
                 Err(format!("the archive lacks the last commits of graph `{}`: {cause}; name a moment or a backup", request.graph).into())
             }
@@ -409,7 +412,7 @@ impl Repositories for Backups {
         let Some(status) = self.status.get() else {
             return Ok(None);
         };
-        let catalog = crate::catalog::Catalog::read(&self.open_to_write(&status.schedule.url)?)?;
+        let catalog = Catalog::read(&self.open_to_write(&status.schedule.url)?)?;
         let snapshots = catalog.backups.iter().flat_map(|backup| &backup.snapshots);
         Ok(snapshots
             .filter(|it| it.group == group)
@@ -423,17 +426,17 @@ impl Repositories for Backups {
             .is_some_and(|status| status.schedule.archive_interval.is_some())
     }
 
-    fn await_archive(&self, graph: &GraphInfo) -> Result<(), RepositoryError> {
-        self.archive_all_of(graph)
+    fn await_archive(&self, graph: &GraphInfo, needs_backup: bool) -> Result<(), RepositoryError> {
+        self.archive_all_of(graph, needs_backup)
     }
 
     fn record_holds(&self) -> Result<(), RepositoryError> {
         let (Some(status), Some(backups)) = (self.status.get(), self.this.upgrade()) else {
             return Ok(());
         };
-        let (url, (done, outcome)) = (status.schedule.url.clone(), std::sync::mpsc::channel());
+        let (url, (done, outcome)) = (status.schedule.url.clone(), mpsc::channel());
         // A store that is silent must not hold up the statement. The write goes on behind it.
-        retrograph_graph::background::start("retrograph-holds", move || {
+        background::start("retrograph-holds", move || {
             let _ = done.send(
                 backups
                     .open_to_write(&url)

@@ -12,13 +12,16 @@ use retrograph_graph::background;
 use retrograph_server::{DatabaseError, GraphInfo, RepositoryError};
 use serde::{Deserialize, Serialize};
 
+use crate::archive::Run;
 use crate::backups::Backups;
+use crate::catalog::Catalog;
 use crate::chunks::Uploader;
 use crate::error::{BackupError, Result};
 use crate::index::Snapshot;
 use crate::job::{Job, POLL};
 use crate::name;
 use crate::repository::{Repository, to_json};
+use crate::service::Status;
 
 /// An upload that nobody has asked about for so long is cancelled when the next question comes.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
@@ -38,6 +41,7 @@ struct Question {
 #[derive(Serialize, Deserialize)]
 struct ArchiveQuestion {
     archive: u64,
+    needs_backup: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -116,14 +120,19 @@ impl Backups {
     }
 
     /// Waits until the archive has all commits of a graph, and asks the members that hold it unless this one leads it.
-    pub(crate) fn archive_all_of(&self, info: &GraphInfo) -> Result<(), RepositoryError> {
-        let mut failure = match self.archive_own(info.group) {
+    pub(crate) fn archive_all_of(
+        &self,
+        info: &GraphInfo,
+        needs_backup: bool,
+    ) -> Result<(), RepositoryError> {
+        let mut failure = match self.archive_own(info.group, needs_backup) {
             Err(error) => return Err(error),
             Ok(true) => return Ok(()),
             Ok(false) => "no member leads the graph".to_owned(),
         };
         let question = to_json(&ArchiveQuestion {
             archive: info.group,
+            needs_backup,
         });
         for member in self
             .database
@@ -145,7 +154,7 @@ impl Backups {
     }
 
     /// Archives all commits of a graph. Returns false if this member does not lead it.
-    fn archive_own(&self, group: u64) -> Result<bool, RepositoryError> {
+    fn archive_own(&self, group: u64, needs_backup: bool) -> Result<bool, RepositoryError> {
         let status = self
             .status
             .get()
@@ -157,16 +166,40 @@ impl Backups {
             .filter(|graph| graph.is_leading())
         {
             None => Ok(false),
-            Some(graph) if status.await_index(group, graph.applied().index) => Ok(true),
+            Some(graph) if status.await_index(group, graph.applied().index) => {
+                if needs_backup && graph.latest().0 > 0 {
+                    self.complete_run(status, group)?;
+                }
+                Ok(true)
+            }
             Some(_) => {
                 Err("the repository cannot be written, and the server's log says why".into())
             }
         }
     }
 
+    /// Backs a graph up unless a backup lies within the present stretch of its archive.
+    fn complete_run(&self, status: &Status, group: u64) -> Result<()> {
+        let url = &status.schedule.url;
+        let catalog = Catalog::read(&self.open_to_write(url)?)?;
+        let has_base = |run: Run| {
+            catalog
+                .latest_of(group, &run.line)
+                .is_some_and(|snapshot| snapshot.index >= run.since)
+        };
+        if !status.run_of(group).is_some_and(has_base) {
+            self.run_backup(url, Some(&[group].into()), false, &CancelToken::new())?;
+        }
+        Ok(())
+    }
+
     pub(crate) fn answer_member(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {
-        if let Ok(ArchiveQuestion { archive }) = serde_json::from_slice(question) {
-            return Ok(to_json(&self.archive_own(archive)?));
+        if let Ok(ArchiveQuestion {
+            archive,
+            needs_backup,
+        }) = serde_json::from_slice(question)
+        {
+            return Ok(to_json(&self.archive_own(archive, needs_backup)?));
         }
         let question: Question = serde_json::from_slice(question)?;
         let mut uploads = self.uploads.lock();

@@ -107,6 +107,11 @@ impl Status {
             .timed_out()
     }
 
+    /// The stretch of the archive of a group that this member is writing.
+    pub(crate) fn run_of(&self, group: u64) -> Option<Run> {
+        self.state.lock().runs.get(&group).cloned()
+    }
+
     /// Waits until this member has archived the log of a group up to an index. Returns whether it has.
     pub(crate) fn await_index(&self, group: u64, index: u64) -> bool {
         let deadline = Instant::now() + ARCHIVE_PATIENCE;

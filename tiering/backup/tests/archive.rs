@@ -219,3 +219,15 @@ fn a_graph_is_not_dropped_while_the_archive_lacks_its_commits_and_a_restart_hide
     site.database.drop_graph("g").unwrap();
     assert_eq!(site.restored_sum("g", None), Ok(7));
 }
+
+#[test]
+fn a_graph_that_is_dropped_before_its_first_backup_comes_back() {
+    let site = Site::new();
+    let _service = site.archive();
+    site.database.create_graph("young").unwrap();
+    ask(&site.database, "young", "CREATE (:N {x: 5})");
+    site.database.drop_graph("young").unwrap();
+    site.database.create_graph("later").unwrap();
+    site.await_restorable("g");
+    assert_eq!(site.restored_sum("young", None), Ok(5));
+}

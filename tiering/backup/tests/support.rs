@@ -204,7 +204,7 @@ impl Site {
                 .unwrap()
                 .into_iter()
                 .find(|info| *info.name == *graph);
-            if info.is_some_and(|info| self.backups.await_archive(&info).is_err()) {
+            if info.is_some_and(|info| self.backups.await_archive(&info, false).is_err()) {
                 return false;
             }
             let listed = self

@@ -164,6 +164,9 @@ fn assemble(
         for replay in replays {
             replay.check_reached()?;
             inspect(&replay)?;
+            if replay.has_later && matches!(target, Target::Until(_)) {
+                restored.cut.push(replay.name.clone());
+            }
             restored.graphs.push(workshop.add(replay)?);
         }
         let Some(batch) = batches.next() else {

@@ -40,4 +40,6 @@ pub struct Restored {
     pub graphs: Vec<RestoredGraph>,
     /// The graphs that were left out, because the repository has no backup of them.
     pub missing: Vec<String>,
+    /// The graphs whose last commits were left out, because the archive of `system` ends before them.
+    pub cut: Vec<String>,
 }

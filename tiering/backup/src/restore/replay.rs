@@ -29,6 +29,8 @@ pub(super) struct Replay<'a> {
     through: Time,
     /// Whether no more entries are applied.
     pub is_over: bool,
+    /// Whether the archive has a commit behind the target.
+    pub has_later: bool,
     /// Why entries may be missing.
     doubt: Option<String>,
 }
@@ -50,6 +52,7 @@ impl<'a> Replay<'a> {
             index,
             through,
             is_over,
+            has_later: false,
             doubt: None,
         };
         replay.is_over |= replay.has_settled();
@@ -94,6 +97,10 @@ impl<'a> Replay<'a> {
         for &(index, payload) in entries.iter().filter(|(index, _)| *index > self.index) {
             if self.is_past_target(index, payload, record) {
                 self.is_over = true;
+                self.has_later = matches!(
+                    Entry::decode(index, payload),
+                    Ok((_, Entry::Commit { .. } | Entry::Ingest { .. }))
+                );
                 self.through = match self.target {
                     Target::Moment(AsOf::Time(time)) => time.0,
                     Target::Until(time) => self.through.max(time),

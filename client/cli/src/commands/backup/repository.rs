@@ -212,6 +212,13 @@ pub fn restore_everything(
 }
 
 fn print_restored(restored: &Restored, format: Format) -> Result<(), Failure> {
+    if !restored.cut.is_empty() {
+        terminal::complain(&format!(
+            "warning: the archive has later commits of these graphs than of the users and policies, and they are left out: {}. After \
+             repeating any later revocation, get them with `retrograph restore URL GRAPH --into NAME`",
+            restored.cut.join(", ")
+        ));
+    }
     if !restored.missing.is_empty() {
         terminal::complain(&format!(
             "warning: these graphs have no backup, and are left out: {}",
