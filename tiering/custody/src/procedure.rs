@@ -1,5 +1,6 @@
 //! The declaration of a procedure that also works without users, and what procedures have in common.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure};
@@ -10,7 +11,10 @@ use retrograph_graph::CommitInfo;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::{Map, Value};
+use retrograph_identity::DEFAULT_TENANT;
+use retrograph_identity::UserAuthorizer;
 use retrograph_identity::{Arguments, Rows};
+use retrograph_server::Record;
 use retrograph_server::{Database, GraphInfo};
 
 use crate::Custody;
@@ -27,18 +31,14 @@ impl Call<'_, '_> {
     /// Those of some records that the caller audits, each with whether a policy may hide elements of its graph from them. The
     /// records have a `group`, a `graph` and `isListed`. Those of a dropped graph are for the auditors of its last tenant,
     /// because its name may have gone to another one.
-    pub(crate) fn audited(
-        &self,
-        records: Vec<retrograph_server::Record>,
-    ) -> Result<Vec<(retrograph_server::Record, bool)>, QueryError> {
+    pub(crate) fn audited(&self, records: Vec<Record>) -> Result<Vec<(Record, bool)>, QueryError> {
         let caller = self.context.caller;
         let Some(authorizer) = &caller.authorizer else {
             return Ok(records.into_iter().map(|record| (record, false)).collect());
         };
-        let user = (&**authorizer as &dyn std::any::Any)
-            .downcast_ref::<retrograph_identity::UserAuthorizer>();
+        let user = (&**authorizer as &dyn Any).downcast_ref::<UserAuthorizer>();
         let own = user
-            .map(retrograph_identity::UserAuthorizer::principal)
+            .map(UserAuthorizer::principal)
             .transpose()?
             .map(|it| it.tenant);
         let tenants = self.database.last_tenants().map_err(failed)?;
@@ -46,7 +46,7 @@ impl Call<'_, '_> {
             "MATCH (p:FormerPolicy) RETURN DISTINCT {group: p.group}",
             [],
         )?;
-        let seen = |record: retrograph_server::Record| {
+        let seen = |record: Record| {
             let (name, group) = (record.text("graph"), record.value("group"));
             if record.value("isListed") == Value::Bool(true) {
                 let is_audited =
@@ -55,7 +55,7 @@ impl Call<'_, '_> {
             }
             let last = tenants
                 .get(&record.count("group"))
-                .map(|it| it.as_deref().unwrap_or(retrograph_identity::DEFAULT_TENANT));
+                .map(|it| it.as_deref().unwrap_or(DEFAULT_TENANT));
             let had_policies = with_policies
                 .iter()
                 .any(|it| it.value("group") == group || it.value("group").is_null());

@@ -8,5 +8,6 @@ mod holds;
 mod model;
 mod personal;
 mod reach;
+mod stores;
 mod support;
 mod twin;

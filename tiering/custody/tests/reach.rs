@@ -1,6 +1,10 @@
 //! An erasure is final only if no known copy can give the value back.
 
+use crate::support::DECLARE;
 use crate::support::Site;
+use retrograph_backup::Schedule;
+use retrograph_backup::Service;
+use std::time::Duration;
 
 /// Person 9 has no key yet when the fork is made, and then gets another one on each side.
 fn with_own_keys_in_a_fork() -> Site {
@@ -176,23 +180,23 @@ fn a_backup_from_before_the_values_were_sealed_makes_an_erasure_partial() {
     let site = Site::new();
     site.owner("g", "CREATE (:Person {id: 1, email: 'old@example.org'})");
     site.back_up();
-    site.owner("g", crate::support::DECLARE);
+    site.owner("g", DECLARE);
     site.owner(
         "g",
         "MATCH (p:Person) SET p.email = p.email CREATE (:Person {id: 2, email: 'new@example.org'})",
     );
     let graph = site.database.graph("g").unwrap();
     graph.retain_from(graph.latest()).unwrap();
-    let year = std::time::Duration::from_hours(365 * 24);
-    let schedule = retrograph_backup::Schedule {
+    let year = Duration::from_hours(365 * 24);
+    let schedule = Schedule {
         url: site.url("repository"),
         interval: year,
-        offset: std::time::Duration::ZERO,
+        offset: Duration::ZERO,
         keep: None,
         archive_interval: None,
         log_bytes_max: 0,
     };
-    let _service = retrograph_backup::Service::start(&site.backups, schedule).unwrap();
+    let _service = Service::start(&site.backups, schedule).unwrap();
     assert!(
         site.erase("g", 1)
             .starts_with("partial,[the repository has backups from before")

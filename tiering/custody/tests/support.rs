@@ -23,6 +23,10 @@ use retrograph_objects::Objects;
 use retrograph_server::{COLD_FOLDER, Database, OpenOptions, Receipt, Scope, restore_keyring};
 use tempfile::TempDir;
 
+/// The endpoints and credentials of the object stores that tests have started.
+pub static STORE_VARIABLES: std::sync::Mutex<Vec<(String, String)>> =
+    std::sync::Mutex::new(Vec::new());
+
 pub const DECLARE: &str = "CREATE CONSTRAINT email FOR (p:Person) REQUIRE p.email IS PERSONAL";
 
 /// What lies outside a data directory, and outlives it.
@@ -112,7 +116,12 @@ impl Site {
             .with_copies(data.join(COLD_FOLDER));
         Tiering::attach(&database, cold, Duration::ZERO);
         let open_store = |url: &str| {
-            Objects::open(url, &Credentials::default(), true).map_err(|error| chain(&error))
+            Objects::open(
+                url,
+                &Credentials::default().with(STORE_VARIABLES.lock().unwrap().clone()),
+                true,
+            )
+            .map_err(|error| chain(&error))
         };
         let custody = Custody::attach(&database, Box::new(open_store), None);
         let directory = Arc::new(Directory::open(Arc::clone(&database)).unwrap());
@@ -159,7 +168,10 @@ impl Site {
     }
 
     pub fn url(&self, name: &str) -> String {
-        format!("file://{}", self.path(name).display())
+        match name.contains("://") {
+            true => name.to_owned(),
+            false => format!("file://{}", self.path(name).display()),
+        }
     }
 
     /// Calls `keyring.create` or `keyring.configure` with a folder for the backup.

@@ -72,13 +72,20 @@ fn reached_now(database: &Database, erasure: &Record) -> Result<Value, QueryErro
     else {
         return Ok(Value::map::<&str>([]));
     };
-    let graph = database.current_graph(&info.name).map_err(failed)?;
     let elements = erasure
         .texts("elements")
         .iter()
         .filter_map(|id| element_of(id))
         .collect();
-    let mut reach = Reach::of(database, (&info, &graph), &elements, &|| Ok(()))?;
+    let graph = database.current_graph(&info.name).map_err(failed);
+    // The keys that are known are destroyed in any case.
+    let mut reach = graph.and_then(|graph| Reach::of(database, (&info, &graph), &elements, &|| Ok(()))).unwrap_or_else(|error| Reach {
+        unreached: [format!("the elements may have got further keys while the erasure waited, and cannot be read: {error}")].into(),
+        ..Reach::default()
+    });
+    reach
+        .unreached
+        .extend(erasure.texts("unreached").iter().map(ToString::to_string));
     reach.keys.extend(keys_of(erasure)?);
     reach.sealed.extend(erasure.texts("sealed"));
     reach.plain.extend(erasure.texts("plain"));

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use retrograph_engine::QueryError;
+use retrograph_engine::output::element_id;
 use retrograph_graph::ids::{ElementId, Version};
 use retrograph_graph::{Graph, GraphError, RuleKind};
 use retrograph_keyring::KeyRange;
@@ -66,13 +67,14 @@ impl Reach {
             .min(horizon);
         let births = births(graph, elements, commons.fold(declared, Version::max), check)?;
         let backed_up = LazyCell::new(|| {
-            let oldest = database.repositories()?.oldest_version(info.group);
-            oldest.unwrap_or(Some(Version(0)))
+            database
+                .repositories()
+                .map_or(Ok(None), |it| it.oldest_version(info.group))
         });
 
         let mut all = Self::default();
         all.unreached.extend(super::moved::partners(graph, elements, check)?.into_iter().map(|other| {
-            let id = retrograph_engine::output::element_id(other);
+            let id = element_id(other);
             format!("a value was moved from or to {id}, as by a merge; find that element with FOR SYSTEM_TIME ALL, and erase it too")
         }));
         for &element in elements {
@@ -80,9 +82,12 @@ impl Reach {
             let sealed_since = all.add(graph, element)?;
             if births.get(&element).is_some_and(|birth| *birth < declared)
                 && let Some(sealed_since) = sealed_since
-                && backed_up.is_some_and(|oldest| oldest < sealed_since.min(horizon))
             {
-                all.unreached.insert("the repository has backups from before the values were sealed; prune them before an erasure".to_owned());
+                all.unreached.extend(match &*backed_up {
+                    Ok(oldest) if oldest.is_none_or(|oldest| oldest >= sealed_since.min(horizon)) => None,
+                    Ok(_) => Some("the repository has backups from before the values were sealed; prune them before an erasure".to_owned()),
+                    Err(error) => Some(format!("the repository may have backups from before the values were sealed, and cannot be read: {error}")),
+                });
             }
             // After a fork, the two graphs give the same ids to different elements.
             let is_shared =
