@@ -92,14 +92,18 @@ pub(crate) enum Recognition {
 
 impl Identity {
     /// Whom a tool acts as in place of an administrator: a reader of one graph, who may also be its editor. Anybody else stays
-    /// who they are.
-    pub(crate) fn as_tool(&self, graph: &str, is_read_only: bool) -> Result<Option<Self>, Failure> {
+    /// who they are, and so does an administrator under a policy, which would not apply to that reader.
+    pub(crate) fn as_tool(
+        &self,
+        graph: &Arc<str>,
+        is_read_only: bool,
+    ) -> Result<Option<Self>, Failure> {
         let (principal, directory) = match self {
             Self::Owner(actor) => return Ok(Some(Self::Owner(format!("{actor} (mcp)").into()))),
             Self::User {
                 principal,
                 directory,
-            } if principal.is_operator => (principal, directory),
+            } if principal.is_operator && !self.is_restricted_on(graph) => (principal, directory),
             Self::User { .. } => return Ok(None),
         };
         let roles = if is_read_only {

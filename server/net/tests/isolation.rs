@@ -188,3 +188,19 @@ fn a_tool_of_an_administrator_reads_one_graph_and_administers_nothing() {
         "other"
     );
 }
+
+#[test]
+fn a_tool_does_not_escape_the_policies_of_its_administrator() {
+    let (fixture, mut root) = server();
+    root.does(&[
+        "CREATE ROLE blind",
+        "DENY READ {code} ON GRAPH g TO blind",
+        "GRANT ROLE admin, blind TO max",
+    ]);
+    let mut tool = User::of(&fixture, "max").on("g").with("as_tool", true);
+    assert_eq!(
+        tool.sees("MATCH (n) RETURN count(n), count(n.code)"),
+        "2, 0"
+    );
+    tool.is_refused("CREATE DATABASE other", "a tool may not");
+}
