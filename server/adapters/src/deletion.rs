@@ -11,6 +11,7 @@ use retrograph_ingest::json;
 use serde::Deserialize;
 
 use crate::AdapterError;
+use crate::mapping::is_of_other_feed;
 use crate::mapping::{KeyHash, Mapping, is_of_feed, is_of_stream};
 use crate::writer::{Pending, Writer};
 
@@ -65,10 +66,7 @@ impl TryFrom<toml::Value> for DeletionsMax {
 /// element that another feed has written to is that feed's, too.
 pub(crate) fn owner_queries(script: &str) -> Vec<String> {
     let (of_feed, of_stream) = (is_of_feed("commit"), is_of_stream("commit"));
-    let (is_later_own, is_of_other_feed) = (
-        is_of_stream("later"),
-        crate::mapping::is_of_other_feed("other"),
-    );
+    let (is_later_own, is_of_other_feed) = (is_of_stream("later"), is_of_other_feed("other"));
     let query = |statement| {
         let (reading, targets) = targets_of(statement)?;
         Some(format!(
@@ -76,7 +74,7 @@ pub(crate) fn owner_queries(script: &str) -> Vec<String> {
              CALL (record) {{ {reading}\nRETURN [{targets}] AS `the targets` }}
              UNWIND `the targets` AS target UNWIND target AS element
              WITH DISTINCT place, element WHERE element IS :: NODE NOT NULL OR element IS :: RELATIONSHIP NOT NULL
-             CALL graph.blame(element) YIELD commit
+             OPTIONAL CALL graph.blame(element) YIELD commit
              RETURN place, element IS :: NODE AS isNode, commit.time.epochMillis AS createdAt,
                CASE WHEN {of_stream} THEN true
                     WHEN {of_feed} THEN EXISTS {{ CALL graph.history(element) YIELD commit AS later WHERE {is_later_own} RETURN 1 }}

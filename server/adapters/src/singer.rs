@@ -13,6 +13,7 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
 use retrograph_graph::value::{Map, Value};
+use retrograph_ingest::parse_text;
 use retrograph_ingest::records::Record;
 
 use serde::de::IgnoredAny;
@@ -445,18 +446,21 @@ fn clean(fields: &mut Map, stream: &Stream) {
     fields.retain(|name, _| !name.starts_with("_sdc_") || is_key(name));
     for (name, kind) in &stream.temporal {
         if let Some(field) = fields.get_mut(name)
-            && let Value::String(text) = field
+            && let Value::String(text) = &*field
             && !text.is_empty()
-            && let Some(typed) = [
+        {
+            let exact = [
                 *kind,
                 FieldType::LocalDateTime,
                 FieldType::DateTime,
                 FieldType::Date,
-            ]
-            .iter()
-            .find_map(|it| it.convert(field))
-        {
-            *field = typed;
+            ];
+            let typed = match is_key(name) {
+                // All spellings of a key must find the same node, so a key always gets the declared type.
+                true => parse_text(kind.name(), text).ok(),
+                false => exact.iter().find_map(|it| it.convert(field)),
+            };
+            *field = typed.unwrap_or_else(|| field.clone());
         }
     }
 }

@@ -59,11 +59,12 @@ fn row_of(
         };
         // Retention has removed the states before this one. The commits tell who created the element, but not who wrote a property.
         if since <= read.horizon() {
-            match creation(context, element, since)? {
-                Some(created) if property.is_none_or(Value::is_null) || created == since => {
-                    break created;
-                }
-                _ => return Ok(None),
+            let created = property
+                .is_none_or(Value::is_null)
+                .then(|| creation(context, element, since));
+            match created.transpose()?.flatten() {
+                Some(created) => break created,
+                None => return Ok(None),
             }
         }
         let before = read.at(Version(since.0 - 1))?;
