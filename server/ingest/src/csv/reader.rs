@@ -144,7 +144,7 @@ impl Record {
             Err(error) => {
                 let at = range.start + error.valid_up_to();
                 let reason = format!(
-                    "invalid UTF-8: byte 0x{:02X}; convert the file to UTF-8, or name its encoding with --encoding",
+                    "invalid UTF-8: byte 0x{:02X}; convert the file to UTF-8",
                     self.raw[at]
                 );
                 self.undecodable = Some(Malformed {

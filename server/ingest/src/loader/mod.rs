@@ -40,6 +40,7 @@ use retrograph_engine::{Authorizer, Refusal, RequiredPrivileges};
 use retrograph_graph::GraphError;
 use retrograph_graph::bulk::BulkLoader;
 use retrograph_graph::commit::{CommitInfo, Committed, JobStep};
+use retrograph_graph::ids::LabelId;
 use retrograph_graph::ids::{RelationshipId, SystemTime, Version};
 use retrograph_graph::{CommitError, Graph, PipelinedCommit, Transaction};
 
@@ -269,7 +270,7 @@ struct Loader<'a> {
     existing_found: Vec<u64>,
     /// The last version before the job, and for some labels whether it had such nodes.
     before: Version,
-    had_nodes: HashMap<retrograph_graph::ids::LabelId, bool>,
+    had_nodes: HashMap<LabelId, bool>,
     /// Relationships that later events may name.
     relationships: HashMap<ExternalId, RelationshipId>,
     /// Of the events consumed.

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 
 use retrograph_graph::value::Value;
+use retrograph_textfile::NAME_THE_ENCODING;
 
 use super::{Next, Table};
 use crate::csv::CsvOptions;
@@ -62,7 +63,14 @@ impl Table for CsvTable {
     fn read(&mut self, row: &mut Vec<Value>) -> io::Result<Next> {
         let record = match read_first(&mut self.reader, &mut self.record)? {
             Outcome::End => return Ok(Next::End),
-            Outcome::Malformed(bad) => return Ok(Next::Malformed(bad.line, bad.reason, bad.text)),
+            Outcome::Malformed(bad) => {
+                // The other remedies are options of `import csv` alone.
+                let reason = match bad.remedy.filter(|remedy| *remedy == NAME_THE_ENCODING) {
+                    Some(remedy) => format!("{}; {remedy}", bad.reason),
+                    None => bad.reason,
+                };
+                return Ok(Next::Malformed(bad.line, reason, bad.text));
+            }
             Outcome::Record => &self.record,
         };
         let width = self.columns.len();
