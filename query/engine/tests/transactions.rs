@@ -1076,3 +1076,23 @@ fn nodes_that_rows_seek_conflict_by_what_found_them_and_by_no_other_property() {
         }
     }
 }
+
+#[test]
+fn the_memory_for_applying_a_commit_counts_against_the_limit() {
+    let fixture = Fixture::new(&[
+        "CREATE (h:Hub) WITH h UNWIND range(1, 5000) AS i CREATE (h)-[:R {w: i}]->(:Leaf)",
+    ]);
+    let within = |bytes| RunOptions {
+        memory_bytes_max: Some(bytes),
+        ..RunOptions::default()
+    };
+    let delete = "MATCH (h:Hub) DETACH DELETE h";
+    // The changes alone take less than this, and applying them takes about 1.5 KiB for each relationship.
+    let refused = fixture.run_with(delete, &within(5 << 20)).unwrap_err();
+    assert!(
+        matches!(refused, QueryError::OutOfMemory { .. }),
+        "{refused:?}"
+    );
+    assert_eq!(fixture.graph.latest(), Version(1));
+    fixture.run_with(delete, &within(32 << 20)).unwrap();
+}

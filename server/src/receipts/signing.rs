@@ -40,7 +40,7 @@ impl Database {
             inclusion.size = leaf.index + 1;
             inclusion.path = graph.inclusion_proof(leaf.index, inclusion.size)?;
             let root = graph.ledger().root(inclusion.size);
-            inclusion.root = root.map_err(|error| GraphError::corrupt("ledger tiles", error))?;
+            inclusion.root = root.map_err(GraphError::of_ledger)?;
         }
         Ok(Some(Receipt {
             id: id.to_string(),

@@ -313,7 +313,8 @@ pub enum GraphError {
 
 impl GraphError {
     /// A failure of the store, such as a full disk, is no corruption of the ledger.
-    pub(crate) fn of_ledger(error: LedgerError<StoreError>) -> Self {
+    #[must_use]
+    pub fn of_ledger(error: LedgerError<StoreError>) -> Self {
         match error {
             LedgerError::Store { source, .. } => source.into(),
             error => Self::corrupt("ledger tiles", error),

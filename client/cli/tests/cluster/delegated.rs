@@ -1,6 +1,7 @@
 //! Rights, aliases, backups, jobs, holds and releases of graphs that the leader of the cluster does not lead, asked for at the
 //! third member.
 
+use retrograph_bolt::message::request::Run;
 use retrograph_bolt::message::request::{Extra, Mode, Request};
 
 use super::backups::Bucket;
@@ -44,7 +45,7 @@ fn no_write_follows_a_revocation_or_goes_by_an_old_alias() {
         database: Some(database.to_owned()),
         ..Extra::default()
     };
-    let write = |database: &str| retrograph_bolt::message::request::Run {
+    let write = |database: &str| Run {
         extra: on(database),
         ..run("CREATE (:N)", Mode::Write)
     };
@@ -266,4 +267,22 @@ fn the_retention_of_a_graph_on_other_members_is_set_and_guarded() {
             .run(member, &["retention", "set", "far", "--keep", "36500d"])
             .success();
     }
+}
+
+#[test]
+fn a_call_through_a_follower_outlasts_the_time_for_a_first_call() {
+    let mut first = Member::new();
+    let config = first
+        .retrograph
+        .file("retrograph.toml", "[grpc]\nfirst_call_time = '2s'\n");
+    first.flags = vec!["--config".to_owned(), config];
+    let cluster = &Cluster::around(first);
+    let follower = (cluster.leader(0) + 1) % 3;
+    query(
+        cluster,
+        follower,
+        "neo4j",
+        "CALL apoc.util.sleep(4000) CREATE (:Slow)",
+    );
+    assert_eq!(query(cluster, follower, "neo4j", COUNT), "n\n1\n");
 }
