@@ -21,6 +21,7 @@ use retrograph_raft::{DriverOptions, GroupId, LogOptions, LogStore, MemberId};
 
 pub(crate) use self::error::listed;
 pub use self::error::{DatabaseError, GroupError};
+use crate::StoredPolicy;
 use crate::backup::log_hold::{Archiving, LogHold};
 use crate::backup::marker::BackupNote;
 use crate::backup::repositories::Repositories;
@@ -48,6 +49,7 @@ use crate::registry::{
 };
 use crate::replication::Replication;
 use crate::residency::{self, Regional};
+use crate::retention::CountElsewhere;
 use crate::retention::Keeper;
 
 /// The name of the graph that describes the others.
@@ -114,7 +116,7 @@ pub struct Database {
     clock: Arc<MemberClock>,
     pub(crate) closer: SharedCloser,
     pub(crate) levels: Levels,
-    pub(crate) count_elsewhere: OnceLock<crate::retention::CountElsewhere>,
+    pub(crate) count_elsewhere: OnceLock<CountElsewhere>,
     pub(crate) clearance: Clearance,
     /// The turns with which groups begin when they are opened.
     pub(crate) due: Mutex<HashMap<GroupId, Wanted>>,
@@ -160,7 +162,7 @@ impl HostInfo for Host {
         else {
             return Ok(None);
         };
-        let mut all = crate::StoredPolicy::all_at(&self.system, self.system.latest())?.into_iter();
+        let mut all = StoredPolicy::all_at(&self.system, self.system.latest())?.into_iter();
         Ok(all
             .find(|policy| policy.is_of(group) && policy.tests(names, key))
             .map(|policy| policy.name))

@@ -6,6 +6,7 @@ use retrograph_engine::{
     Control, OpenTransaction, Output, Parameters, QueryError, RowSink, RunOptions, RuntimeError,
     Views,
 };
+use retrograph_errors::ErrorCode;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::{Map, Value};
@@ -206,7 +207,7 @@ impl Database {
             let message = "this statement has to run on the member that leads the cluster: send it in write mode, \
                 on a graph that this leader holds";
             return Err(RuntimeError::argument(message)
-                .with_code(retrograph_errors::ErrorCode::Unavailable)
+                .with_code(ErrorCode::Unavailable)
                 .into());
         }
         let mut attempts = 1;

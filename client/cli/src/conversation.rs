@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use retrograph_engine::CancelToken;
 use retrograph_engine::{Parameters, Summary};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
@@ -52,7 +53,7 @@ pub trait Conversation {
     fn forbid_changes(&mut self);
 
     /// Runs the statements as those of a tool, which never administers. The token ends them.
-    fn act_as_tool(&mut self, cancel: retrograph_engine::CancelToken);
+    fn act_as_tool(&mut self, cancel: CancelToken);
 
     /// Has the answers of queries stated in the ledger, or no more.
     fn ask_for(&mut self, wanted: Wanted);

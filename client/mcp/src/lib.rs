@@ -12,6 +12,7 @@ mod input;
 use std::sync::Arc;
 use std::time::Duration;
 
+use retrograph_admission::CancelToken;
 use rmcp::ServiceExt as _;
 
 pub use backend::{Backend, Moment, Statement, Table};
@@ -28,7 +29,7 @@ pub struct Limits {
     /// How long a statement may run.
     pub time: Duration,
     /// Ends a statement early. Each call has a token of its own within this one.
-    pub cancel: retrograph_admission::CancelToken,
+    pub cancel: CancelToken,
 }
 
 /// Why the server has stopped.

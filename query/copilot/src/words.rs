@@ -1,5 +1,6 @@
 //! The words of questions, wordings and names. Stems and function words are English.
 
+use crate::wording::NAME;
 use retrograph_text::Analyzer;
 
 /// The analyzer of the indexes of names.
@@ -96,7 +97,7 @@ pub(crate) fn is_interrogative(word: &str) -> bool {
 
 /// Whether a word says what a question is about.
 pub(crate) fn is_content(word: &str) -> bool {
-    word != crate::wording::NAME && !is_function_word(word) && !is_interrogative(word)
+    word != NAME && !is_function_word(word) && !is_interrogative(word)
 }
 
 /// Whether a sentence has the past form of a verb, which may be a participle.

@@ -5,11 +5,13 @@
 //! ```
 
 use std::collections::HashMap;
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use parking_lot::{Mutex, RwLock};
 use retrograph_cypher::ast::Query;
+use retrograph_engine::Tickets;
 use retrograph_engine::materialized::{Rewrite, ViewCatalog, ViewSet};
 use retrograph_engine::{AsOf, Collected, Engine, Output, Parameters, QueryError, RunOptions};
 use retrograph_graph::Graph;
@@ -94,7 +96,7 @@ pub(crate) struct Catalog {
     /// Every view that is in memory, with its group. A definition that is loaded takes over the rows of an equal one.
     alive: Mutex<Vec<(u64, Weak<View>)>>,
     quotas: Mutex<HashMap<Arc<str>, Weak<Quota>>>,
-    pub tickets: std::sync::OnceLock<Arc<dyn retrograph_engine::Tickets>>,
+    pub tickets: OnceLock<Arc<dyn Tickets>>,
 }
 
 impl ViewCatalog for Catalog {
@@ -112,7 +114,7 @@ impl Catalog {
             loaded: RwLock::default(),
             alive: Mutex::default(),
             quotas: Mutex::default(),
-            tickets: std::sync::OnceLock::new(),
+            tickets: OnceLock::new(),
         }
     }
 

@@ -22,6 +22,7 @@ mod worker;
 use std::sync::Arc;
 use std::time::Duration;
 
+use retrograph_engine::Tickets;
 use retrograph_engine::{Caller, Engine, EngineSettings, QueryError, RuntimeError};
 use retrograph_server::Database;
 
@@ -51,7 +52,7 @@ impl Views {
     }
 
     /// Counts the memory of builds with these tickets. It must be called before the first statement.
-    pub fn count_memory_with(&self, tickets: Arc<dyn retrograph_engine::Tickets>) {
+    pub fn count_memory_with(&self, tickets: Arc<dyn Tickets>) {
         self.catalog.tickets.get_or_init(|| tickets);
     }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_cypher::Detail;
 use retrograph_engine::types::Type;
 use retrograph_engine::{
     AsOf, Authorizer, Control, Effect, Needs, PRIVATE_QUERY, Parameters, QueryError, Refusal,
@@ -62,7 +63,7 @@ fn answer(budgets: &Budgets, call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     })?;
     let release = chosen.ok_or_else(|| refused("the query reads no release"))?;
     if let Some([rows, groups]) = plan.limits() {
-        call.context.drawn.remark(retrograph_cypher::Detail::ContributionsLimited, format!(
+        call.context.drawn.remark(Detail::ContributionsLimited, format!(
             "at most {rows} rows of one unit count in a group, and a unit counts in at most {groups} groups; the interval does not cover \
              the rows beyond these limits"
         ));

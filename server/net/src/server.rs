@@ -21,6 +21,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tracing::{error, info, warn};
 
+use crate::admission::Upkeep;
 use crate::admission::{AdmissionController, TurnOptions};
 use crate::client_certificate::ClientCertificates;
 use crate::cluster::{Cluster, troubles};
@@ -356,9 +357,7 @@ impl Server {
             },
         );
         let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
-        views.count_memory_with(Arc::new(crate::admission::Upkeep(Arc::clone(
-            &turns.admission,
-        ))));
+        views.count_memory_with(Arc::new(Upkeep(Arc::clone(&turns.admission))));
         let shared = Arc::new(Shared {
             database,
             access: options.access,

@@ -15,6 +15,7 @@ use crate::operator::Operator;
 use crate::record::{Release, Way};
 use crate::scorecard::{Limits, Measure};
 use crate::steps::Taken;
+use crate::turns::Turn;
 use crate::{failed, int, refused};
 
 /// The most requests that one check sends.
@@ -201,7 +202,7 @@ fn take_step(
     let key = Release::latest(&operator.database.records()?, group)?
         .filter(|it| it.state.is_open())
         .map_or(group, |it| it.group);
-    let turn = crate::turns::Turn::take(operator.database, [group, key]);
+    let turn = Turn::take(operator.database, [group, key]);
     let _turn =
         turn.ok_or_else(|| refused(format!("another step of a release of `{name}` is running")))?;
     Ok(vec![step(operator, &name, group, arguments)?])

@@ -19,6 +19,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::Principal;
 use retrograph_receipt::{Answer, ReceiptId};
+use retrograph_server::StoredPolicy;
 use retrograph_server::{RecordedRequest, write_output};
 
 use crate::change::effect_of;
@@ -138,8 +139,7 @@ impl Operator<'_, '_> {
             self.database.system_graph(),
             [release.group, release.baseline, release.candidate],
         );
-        let policies =
-            retrograph_server::StoredPolicy::all_at(system, system.latest()).map_err(failed)?;
+        let policies = StoredPolicy::all_at(system, system.latest()).map_err(failed)?;
         let (users, mut tally) = (
             self.users()?,
             Tally {

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use std::sync::Arc;
 
 use retrograph_cypher::is_private;
+use retrograph_engine::Origin;
 use retrograph_engine::{Parameters, QueryError, RuntimeError, Spend, SpendSlot};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
@@ -68,7 +69,7 @@ pub(super) fn check_size(
 pub(super) fn parameters_with(
     parameters: &Parameters,
     spend: Option<&Spend>,
-    origin: &retrograph_engine::Origin,
+    origin: &Origin,
 ) -> Vec<u8> {
     let asker = origin.user.clone().zip(origin.tenant.clone());
     if spend.is_none() && asker.is_none() {

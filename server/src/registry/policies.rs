@@ -17,6 +17,8 @@ use retrograph_policy::Digest;
 use sha2::{Digest as _, Sha256};
 
 use super::{GROUP, NAME, RegistryError, key, nodes, property};
+use crate::Database;
+use crate::DatabaseError;
 use crate::Record;
 
 const CURRENT: &str = "Policy";
@@ -237,12 +239,12 @@ impl Inheritance {
     }
 }
 
-impl crate::Database {
+impl Database {
     /// Refuses policies that test a personal property. Such a value is sealed, so every read under the policy would fail.
     ///
     /// # Errors
     /// One of them does, in a graph of which this member has a copy.
-    pub fn check_testable(&self, policies: &[StoredPolicy]) -> Result<(), crate::DatabaseError> {
+    pub fn check_testable(&self, policies: &[StoredPolicy]) -> Result<(), DatabaseError> {
         for info in self.graphs()? {
             let own = Vec::from_iter(policies.iter().filter(|policy| policy.is_of(info.group)));
             let Some(graph) = own.first().and_then(|_| self.graph(&info.name).ok()) else {
@@ -261,7 +263,7 @@ impl crate::Database {
                     }));
                 for key in rule.keys.iter().filter_map(|key| catalog.key_name(*key)) {
                     if own.iter().any(|policy| policy.tests(&names, &key)) {
-                        return Err(crate::DatabaseError::TestsPersonal {
+                        return Err(DatabaseError::TestsPersonal {
                             graph: info.name,
                             key,
                         });

@@ -13,6 +13,7 @@ use retrograph_graph::value::Value;
 
 use crate::args::CheckArguments;
 use crate::commands::adapter::contract::{Checks, checks_of, has_failed};
+use crate::evidence::read_text;
 use crate::evidence::write_file;
 use crate::failure::{Failure, Kind};
 use crate::output::print_table;
@@ -140,7 +141,7 @@ fn collect_cases(folder: &Path, cases: &mut Vec<PathBuf>) -> Result<(), Failure>
 /// Whether a file with another name is meant as a case.
 fn looks_like_case(name: &str, path: &Path) -> bool {
     let has_checks = || {
-        let table = crate::evidence::read_text(path)
+        let table = read_text(path)
             .ok()
             .and_then(|text| text.parse::<toml::Table>().ok());
         table.is_some_and(|table| {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use retrograph_admission::{Charge, Length, Requester, Usage};
+use retrograph_cypher::ast::StatementMode;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::encoding::canonical::canonical;
 use retrograph_graph::ids::Version;
@@ -99,9 +100,8 @@ impl Report<'_> {
     /// Whether it was only to be planned.
     #[must_use]
     pub fn is_explained(&self) -> bool {
-        self.prepared.is_some_and(|prepared| {
-            prepared.mode == Some(retrograph_cypher::ast::StatementMode::Explain)
-        })
+        self.prepared
+            .is_some_and(|prepared| prepared.mode == Some(StatementMode::Explain))
     }
 
     /// The text without its literals, if it could be compiled.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_admission::CancelToken;
+use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::personal::SubjectTrace;
 use retrograph_graph::value::Value;
@@ -14,12 +15,15 @@ use retrograph_graph::{CommitError, CommitInfo, Isolation, Transaction};
 use super::execution::Listeners;
 use super::tickets::Tickets;
 use super::trace::Trace;
+use crate::RuntimeError;
+use crate::RuntimeKind;
 use crate::base::authorizer::Authorizer;
 use crate::base::error::QueryError;
 use crate::base::host_info::Origin;
 use crate::base::planner_statistics::Answers;
 use crate::base::private::SpendSlot;
 use crate::base::summary::Consistency;
+use crate::exec::context::read_only;
 
 /// The parameters of a query by name, without the dollar sign.
 pub type Parameters = BTreeMap<String, Value>;
@@ -156,11 +160,11 @@ impl RunOptions {
     /// Why a statement may not write.
     pub(crate) fn refusal_of_writes(&self) -> QueryError {
         if self.name_state() || self.is_read_only {
-            return crate::exec::context::read_only();
+            return read_only();
         }
         let message = "this query may only read: the graph `system` is changed by administration commands alone";
-        crate::RuntimeError::new(crate::RuntimeKind::SemanticError, "ReadOnly", message)
-            .with_code(retrograph_errors::ErrorCode::ReadOnly)
+        RuntimeError::new(RuntimeKind::SemanticError, "ReadOnly", message)
+            .with_code(ErrorCode::ReadOnly)
             .into()
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use retrograph_engine::Tickets;
 use retrograph_engine::{
     AsOf, CancelToken, Control, Engine, Parameters, QueryError, RowSink, RunOptions, Views,
 };
@@ -59,7 +60,7 @@ pub(crate) struct Runner<'r> {
     pub cancel: CancelToken,
     pub deadline: Option<Instant>,
     pub memory_bytes_max: usize,
-    pub tickets: Option<Arc<dyn retrograph_engine::Tickets>>,
+    pub tickets: Option<Arc<dyn Tickets>>,
 }
 
 impl Runner<'_> {

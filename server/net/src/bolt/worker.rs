@@ -21,6 +21,7 @@ use super::routing::Servers;
 use super::stream::{self, Ended, Finished, Stream};
 use super::{extra, parameters, routing, summaries};
 use crate::bookmark::{self, Floor};
+use crate::cluster::uses_projections;
 use crate::failures;
 use crate::identity::Identity;
 use crate::metrics::{End, Register, Requests};
@@ -435,7 +436,8 @@ impl Worker {
         // Only who leads the graph can put a statement into its ledger at once.
         // A private query is charged and stated there, too.
         let is_private = matches!(command, Command::Run { run, .. } if retrograph_cypher::is_private(&run.query));
-        let is_projecting = matches!(command, Command::Run { run, .. } if crate::cluster::uses_projections(&run.query));
+        let is_projecting =
+            matches!(command, Command::Run { run, .. } if uses_projections(&run.query));
         let is_for_leader = is_private || is_projecting || extra::wanted(extra) == Wanted::Receipt;
         let database = &self.shared.database;
         let is_stated = is_for_leader || database.requires_receipts(None);

@@ -1,5 +1,6 @@
 //! What the services share: the database, what is open and running, and threads to work on.
 
+use std::collections::BTreeMap;
 use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -246,21 +247,19 @@ impl Api {
             .map_err(|error| status::of_query(&error, text))?;
         Ok(rows.rows)
     }
-}
 
-/// Starts something where a thread may block. Tokio's tasks are compiled once for each type of work: so there
-/// is one for all calls.
-fn start(work: Box<dyn FnOnce() + Send>) {
-    spawn_blocking(work);
-}
-
-impl Api {
     /// The imports that run here, by their ids, and whether each is cancelled.
-    pub fn running_imports(&self) -> std::collections::BTreeMap<String, bool> {
+    pub fn running_imports(&self) -> BTreeMap<String, bool> {
         self.imports
             .lock()
             .iter()
             .map(|(id, (_, cancel))| (id.clone(), cancel.is_cancelled()))
             .collect()
     }
+}
+
+/// Starts something where a thread may block. Tokio's tasks are compiled once for each type of work: so there
+/// is one for all calls.
+fn start(work: Box<dyn FnOnce() + Send>) {
+    spawn_blocking(work);
 }

@@ -28,6 +28,7 @@ use super::api::{self, Api};
 use super::services::jobs;
 use super::{forwarded_answer, limits, status};
 use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
+use crate::cluster::uses_projections;
 use crate::cluster::{About, Cluster, Tag};
 use crate::identity::Recognised;
 use crate::target::{Caller, Found, Targets};
@@ -415,9 +416,8 @@ impl Method {
             })
         };
         match self {
-            Self::Run => BareRun::decode(message).is_ok_and(|it| {
-                may_write(it.options) || crate::cluster::uses_projections(&it.query)
-            }),
+            Self::Run => BareRun::decode(message)
+                .is_ok_and(|it| may_write(it.options) || uses_projections(&it.query)),
             Self::Begin => v1::BeginRequest::decode(message).is_ok_and(|it| may_write(it.options)),
             // The past is the same everywhere, but only the leader can state an answer at once.
             Self::Time => database.requires_receipts(None),

@@ -1,5 +1,6 @@
 //! gRPC on a listener of the server.
 
+use std::collections::BTreeMap;
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::future::Future;
@@ -137,7 +138,7 @@ const OPEN_TO_ALL: &str = <HealthServer<HealthService> as NamedService>::NAME;
 
 impl Service {
     /// The imports that run here, by their ids, and whether each is cancelled.
-    pub(crate) fn running_imports(&self) -> std::collections::BTreeMap<String, bool> {
+    pub(crate) fn running_imports(&self) -> BTreeMap<String, bool> {
         self.api.running_imports()
     }
 

@@ -16,6 +16,7 @@ use super::import;
 use crate::args::{CsvArguments, JsonArguments, TableArguments, XlsxArguments};
 use crate::failure::{Failure, Kind};
 use crate::remote::Place;
+use crate::terminal;
 
 pub(super) fn csv(place: &Place, arguments: &CsvArguments) -> Result<(), Failure> {
     let admin = &arguments.admin;
@@ -83,9 +84,9 @@ pub(super) fn parquet(place: &Place, arguments: &TableArguments) -> Result<(), F
 }
 
 fn warn_of_rounding(column: &str, values: u64) {
-    crate::terminal::complain(&format!(
+    terminal::complain(&format!(
         "warning: the decimal column `{column}` becomes floats, which round {}; `--column {column}:string` keeps all digits",
-        crate::terminal::count(values, "value")
+        terminal::count(values, "value")
     ));
 }
 
@@ -108,7 +109,7 @@ pub(super) fn xlsx(place: &Place, arguments: &XlsxArguments) -> Result<(), Failu
         let (book, sheet) = archive::split(path);
         let table = XlsxTable::open(&book, sheet.as_deref(), &reading)?;
         for (column, row) in table.mixed_columns() {
-            crate::terminal::complain(&format!(
+            terminal::complain(&format!(
                 "warning: the column `{column}` is read as text, because row {row} has text among other values; name such a text with --null, \
                  or give the type with --column"
             ));

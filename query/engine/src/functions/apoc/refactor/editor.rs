@@ -11,6 +11,7 @@ use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{GraphError, GraphRead, Holding, Period, RuleKind, Target, Transaction};
 
 use super::merge_rules::merged;
+use crate::RuntimeError;
 use crate::base::error::QueryError;
 use crate::functions::apoc::running::Runner;
 
@@ -259,7 +260,7 @@ impl Editor<'_> {
         let message = format!(
             "`{name}` is personal, and would be stored plain afterwards; declare its new name or type personal first"
         );
-        Err(crate::RuntimeError::argument(message).into())
+        Err(RuntimeError::argument(message).into())
     }
 
     /// Replaces a relationship with a copy that has other ends or another type. None if the relationship is gone.
