@@ -423,7 +423,7 @@ impl Repositories for Backups {
     fn has_archive(&self) -> bool {
         self.status
             .get()
-            .is_some_and(|status| status.schedule.archive_interval.is_some())
+            .is_some_and(|status| status.is_archiving())
     }
 
     fn await_archive(&self, graph: &GraphInfo, needs_backup: bool) -> Result<(), RepositoryError> {

@@ -155,10 +155,7 @@ impl Backups {
 
     /// Archives all commits of a graph. Returns false if this member does not lead it.
     fn archive_own(&self, group: u64, needs_backup: bool) -> Result<bool, RepositoryError> {
-        let status = self
-            .status
-            .get()
-            .filter(|status| status.schedule.archive_interval.is_some());
+        let status = self.status.get().filter(|status| status.is_archiving());
         let status = status.ok_or("this member archives no log")?;
         match self
             .database

@@ -107,6 +107,11 @@ impl Status {
             .timed_out()
     }
 
+    /// Whether the log is being archived.
+    pub(crate) fn is_archiving(&self) -> bool {
+        self.schedule.archive_interval.is_some() && !self.state.lock().is_stopping
+    }
+
     /// The stretch of the archive of a group that this member is writing.
     pub(crate) fn run_of(&self, group: u64) -> Option<Run> {
         self.state.lock().runs.get(&group).cloned()

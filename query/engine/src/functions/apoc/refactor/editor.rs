@@ -11,8 +11,7 @@ use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{GraphError, GraphRead, Holding, Period, RuleKind, Target, Transaction};
 
 use super::merge_rules::merged;
-use crate::RuntimeError;
-use crate::base::error::QueryError;
+use crate::base::error::{QueryError, RuntimeError};
 use crate::functions::apoc::running::Runner;
 
 type Properties = Vec<(KeyId, Value)>;
