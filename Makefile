@@ -29,6 +29,8 @@ WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
 CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb gauntlet docs docs-commands
+# These are the parts of `make lint`.
+LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
 LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate jepsen-long loom deny anchor
 
@@ -68,6 +70,10 @@ cluster: build ## Run a cluster of three members on this machine (CLUSTER_DATA a
 
 test: setup test-tools ## Run the tests that every change must pass (or the suites named in CHECKS)
 	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv scripts/suites.sh $(CHECKS)
+
+.PHONY: ci
+ci: setup test-tools #> Run `make lint` and `make test` together, as CI does
+	@scripts/skips.sh run $(TARGET)/skipped-checks.tsv scripts/suites.sh $(LINTS) $(CHECKS)
 
 .PHONY: test-long
 test-long: setup test-tools ## Run the slow suites: all drivers, long fault runs, loom and cargo-deny
@@ -228,10 +234,12 @@ spark: test-programs #> Run PageRank and connected components in Spark on a Parq
 	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark scripts/parquet/check_spark.py \
 		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
 
-.PHONY: gauntlet
-gauntlet: test-programs #> Check the cases, the adapters and the saved fuzz inputs, and that planted faults fail
-	$(TARGET)/debug/retrograph check cases adapters --junit $(TARGET)/gauntlet.xml
+.PHONY: gauntlet fuzz-saved
+fuzz-saved: setup
 	$(CARGO) test --workspace --test cypher --test bolt --test graph --test differential fuzz::
+
+gauntlet: test-programs fuzz-saved #> Check the cases, the adapters and the saved fuzz inputs, and that planted faults fail
+	$(TARGET)/debug/retrograph check cases adapters --junit $(TARGET)/gauntlet.xml
 	@if ! command -v python3 >/dev/null; then scripts/skips.sh note gauntlet "python3 is missing." "Install python3."; \
 	else PYTHONPATH=scripts python3 -m gauntlet $(TARGET)/debug/retrograph; fi
 
@@ -307,10 +315,20 @@ bench-programs: setup
 peers: bench-programs ## Compare with other databases (WITH=present, past, snb, …; WITH=list names them all)
 	@scripts/peers.sh $(WITH) $(PROGRAMS)/retrograph $(TARGET)/peers
 
-lint: setup ## Formatting, clippy with warnings denied, the Python of scripts and examples, and the console
+lint: setup ## Formatting, clippy with warnings denied, the Python files, and the console
+	@scripts/suites.sh $(LINTS)
+
+.PHONY: $(LINTS)
+lint-format:
 	$(CARGO) fmt --all --check
+
+lint-clippy: setup
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
+
+lint-python:
 	scripts/lint_python.sh
+
+lint-console:
 	scripts/console.sh lint
 
 fmt: ## Format the code

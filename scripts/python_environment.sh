@@ -28,6 +28,10 @@ fi
 read -r version program <<<"$interpreter"
 
 contents() { echo "# Python $interpreter" && cat "$locked"; }
+# Suites that run side by side share environments. The second one waits here until the first has installed everything.
+mkdir -p "$(dirname "$place")"
+exec 9>"$place.lock"
+! command -v flock >/dev/null || flock 9
 ! cmp -s <(contents) "$place/installed" || exit 0
 
 [[ $version == "$wanted".* ]] || echo "python: Python $wanted is missing, so $version is used. Some packages have no build for it." >&2

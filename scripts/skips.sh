@@ -61,7 +61,6 @@ run() {
   export SKIPPED_CHECKS
   "${@:2}" || status=$?
   echo
-  ((status == 0)) || echo "A check has failed, and those after it were not started."
   report || ((status != 0)) || status=1
   return "$status"
 }

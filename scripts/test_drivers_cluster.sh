@@ -6,7 +6,7 @@
 #
 #   scripts/test_drivers_cluster.sh path/to/retrograph [python javascript go java rust]
 #
-# The cluster takes nine ports, from CLUSTER_PORT (28000) on.
+# The cluster takes nine ports, from CLUSTER_PORT (19100) on. The Rust tests take theirs from 20000 on.
 set -euo pipefail
 binary=$(realpath "$1")
 shift
@@ -15,7 +15,7 @@ suite=drivers-cluster
 languages=(python javascript go java rust)
 source scripts/drivers.sh
 
-port=${CLUSTER_PORT:-28000}
+port=${CLUSTER_PORT:-19100}
 data=$(mktemp -d)
 members=$data/members
 # The processes that make payments, by name; and the examples to run, as text for the shell.
