@@ -150,71 +150,71 @@ console: #> Build the console's files in server/console/dist, which the program 
 	scripts/console.sh build
 
 console-tests: test-programs #> Walk through the console with Playwright and Chromium
-	scripts/test_console.sh $(TARGET)/debug/retrograph
+	tests/console/test.sh $(TARGET)/debug/retrograph
 
 query-api: test-programs #> Run a third-party client of the HTTP Query API against a server
 	scripts/test_query_api.sh $(TARGET)/debug/retrograph
 
 query-api-neo4j: test-programs #> Compare the responses of the HTTP Query API with those of a real Neo4j
-	scripts/python.sh --or-skip query-api-neo4j scripts/query_api/compare.py $(TARGET)/debug/retrograph
+	scripts/python.sh --or-skip query-api-neo4j -m tests.query_api.test_neo4j $(TARGET)/debug/retrograph
 
 .PHONY: tiles receipts
 tiles: test-programs #> Read a published ledger with tools of others
-	scripts/python.sh --or-skip tiles scripts/test_tiles.py --program $(TARGET)/debug/examples/publish_log
+	scripts/python.sh --or-skip tiles -m tests.tiles.test_tiles --program $(TARGET)/debug/examples/publish_log
 
 receipts: test-programs #> Have tools of others check receipts
-	scripts/python.sh --or-skip receipts scripts/test_receipts.py $(TARGET)/debug/examples/receipt
-	scripts/python.sh --or-skip tokens scripts/test_tokens.py $(TARGET)/debug/retrograph
+	scripts/python.sh --or-skip receipts -m tests.receipts.test_receipts $(TARGET)/debug/examples/receipt
+	scripts/python.sh --or-skip tokens -m tests.receipts.test_tokens $(TARGET)/debug/retrograph
 
 .PHONY: manifests
 manifests: test-programs #> Have tools of others read what jobs say of themselves
-	REQUIREMENTS=scripts/lineage/requirements.txt scripts/python.sh --or-skip manifests scripts/lineage/check.py \
+	REQUIREMENTS=tests/lineage/requirements.txt scripts/python.sh --or-skip manifests -m tests.lineage.test_manifests \
 		$(TARGET)/debug/retrograph
 
 .PHONY: privacy
 privacy: test-programs #> Compare the noise of private queries with SciPy, and their composition with dp-accounting
-	REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh --or-skip privacy scripts/privacy/check.py \
+	REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh --or-skip privacy -m tests.privacy.test_privacy \
 		$(TARGET)/debug/retrograph
 
 .PHONY: custody
 custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value
-	PYTHONPATH=scripts:examples/escrow REQUIREMENTS=scripts/custody/requirements.txt scripts/python.sh --or-skip custody \
-		-m custody $(TARGET)/debug/retrograph
+	PYTHONPATH=examples/escrow REQUIREMENTS=tests/custody/requirements.txt scripts/python.sh --or-skip custody \
+		-m tests.custody $(TARGET)/debug/retrograph
 
 .PHONY: gds
 gds: test-programs #> Compare gds.* through its Python client with NetworkX, and read files over HTTPS
-	PYTHONPATH=scripts REQUIREMENTS=scripts/gds/requirements.txt scripts/python.sh --or-skip gds \
-		-m gds $(TARGET)/debug/retrograph
+	REQUIREMENTS=tests/gds/requirements.txt scripts/python.sh --or-skip gds \
+		-m tests.gds $(TARGET)/debug/retrograph
 
 .PHONY: feeds
 feeds: test-programs #> Run the reference adapters on GLEIF and ROR under DATA_DIR, and a Singer tap on PostgreSQL
-	PYTHONPATH=scripts REQUIREMENTS=scripts/feeds/requirements.txt scripts/python.sh --or-skip feeds \
-		-m feeds $(TARGET)/debug/retrograph
+	REQUIREMENTS=tests/feeds/requirements.txt scripts/python.sh --or-skip feeds \
+		-m tests.feeds $(TARGET)/debug/retrograph
 
 .PHONY: releases
 releases: test-programs #> Release changes on a cluster under load, read flags with OpenFeature, plan upgrades of the stores under COMPAT_DIR, and run drills
-	PYTHONPATH=scripts REQUIREMENTS=scripts/releases/requirements.txt scripts/python.sh --or-skip releases \
-		-m releases $(TARGET)/debug/retrograph
+	PYTHONPATH=scripts/manual:scripts/releases REQUIREMENTS=tests/releases/requirements.txt scripts/python.sh --or-skip releases \
+		-m tests.releases $(TARGET)/debug/retrograph
 
 .PHONY: alerts
 alerts: test-programs #> Have Prometheus and Alertmanager turn a job, a policy change and a crash into notifications
-	PYTHONPATH=scripts scripts/python.sh --or-skip alerts -m alerts $(TARGET)/debug/retrograph
+	scripts/python.sh --or-skip alerts -m tests.alerts $(TARGET)/debug/retrograph
 
 .PHONY: governance
 governance: test-programs #> Mend drift by pull requests on Gitea, send reports to Mailpit, and count usage on a cluster
-	@scripts/governance/install_tools.sh $(TARGET)/governance-tools
-	PYTHONPATH=scripts REQUIREMENTS=scripts/governance/requirements.txt scripts/python.sh --or-skip governance \
-		-m governance $(TARGET)/debug/retrograph --plant $(TARGET)/debug/examples/plant --tools $(TARGET)/governance-tools
+	@tests/governance/install_tools.sh $(TARGET)/governance-tools
+	REQUIREMENTS=tests/governance/requirements.txt scripts/python.sh --or-skip governance \
+		-m tests.governance $(TARGET)/debug/retrograph --plant $(TARGET)/debug/examples/plant --tools $(TARGET)/governance-tools
 
 .PHONY: formats
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
-	PYTHONPATH=scripts REQUIREMENTS=scripts/formats/requirements.txt scripts/python.sh --or-skip formats \
-		-m formats $(TARGET)/debug/retrograph
+	REQUIREMENTS=tests/formats/requirements.txt scripts/python.sh --or-skip formats \
+		-m tests.formats $(TARGET)/debug/retrograph
 
 .PHONY: copilot
 copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), materialised views of the films, and the MCP tools with the official SDK
-	PYTHONPATH=scripts REQUIREMENTS=scripts/copilot/requirements.txt scripts/python.sh --or-skip copilot \
-		-m copilot $(TARGET)/debug/retrograph --every $(EVERY)
+	REQUIREMENTS=tests/copilot/requirements.txt scripts/python.sh --or-skip copilot \
+		-m tests.copilot $(TARGET)/debug/retrograph --every $(EVERY)
 
 .PHONY: python-package
 python-package: test-programs #> Build the Python wheel, and run its tests and the notebook in an empty environment
@@ -226,12 +226,12 @@ psi: test-programs #> Run a client of private set intersection that uses another
 
 .PHONY: duckdb spark
 duckdb: test-programs #> Have DuckDB rebuild past states from a Parquet export, and compare them with AS OF
-	REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh --or-skip duckdb scripts/parquet/check_duckdb.py \
+	REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh --or-skip duckdb -m tests.parquet.test_duckdb \
 		$(TARGET)/debug/retrograph
 
 spark: test-programs #> Run PageRank and connected components in Spark on a Parquet export (takes Java 25 and Maven)
 	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven 3.10 and Java 25, or later."; \
-	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark scripts/parquet/check_spark.py \
+	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark -m tests.parquet.test_spark \
 		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
 
 .PHONY: gauntlet fuzz-saved
@@ -241,7 +241,7 @@ fuzz-saved: setup
 gauntlet: test-programs fuzz-saved #> Check the cases, the adapters and the saved fuzz inputs, and that planted faults fail
 	$(TARGET)/debug/retrograph check cases adapters --junit $(TARGET)/gauntlet.xml
 	@if ! command -v python3 >/dev/null; then scripts/skips.sh note gauntlet "python3 is missing." "Install python3."; \
-	else PYTHONPATH=scripts python3 -m gauntlet $(TARGET)/debug/retrograph; fi
+	else python3 -m tests.gauntlet $(TARGET)/debug/retrograph; fi
 
 .PHONY: docs docs-commands
 docs: ## Check the links of all Markdown files, and build the manual as a site in target/book
@@ -249,19 +249,19 @@ docs: ## Check the links of all Markdown files, and build the manual as a site i
 
 docs-commands: test-programs #> Run the commands of the README and the guides, and compare their output
 	@if ! command -v openssl >/dev/null; then scripts/skips.sh note docs-commands "openssl is missing." "Install openssl."; \
-	else scripts/python.sh --or-skip docs-commands scripts/manual/check_commands.py $(TARGET)/debug/retrograph; fi
+	else PYTHONPATH=scripts/manual scripts/python.sh --or-skip docs-commands -m tests.manual.test_commands $(TARGET)/debug/retrograph; fi
 
 .PHONY: anchor
 anchor: #> Check and build retrograph-anchor, which is outside of the workspace
 	cd storage/anchor && $(CARGO) fmt --check && $(CARGO) clippy --locked --all-targets -- -D warnings && $(CARGO) test --locked
 
 neo4j: build #> Copy a real Neo4j and compare every element (takes JDK 25, Maven and Python)
-	scripts/python.sh scripts/test_neo4j_import.py --binary $(TARGET)/release/retrograph
+	scripts/python.sh -m tests.neo4j_import.test_import --binary $(TARGET)/release/retrograph
 
 .PHONY: upgrade
 upgrade: build #> Exchange OLD (by default the program of scripts/released.sh) for this one in a cluster that is used
 	old=$(or $(OLD),$$(scripts/released.sh)) && \
-		scripts/python.sh scripts/test_upgrade.py --old "$$old" --new $(TARGET)/release/retrograph
+		scripts/python.sh -m tests.upgrade.test_upgrade --old "$$old" --new $(TARGET)/release/retrograph
 
 crash: setup test-tools #> Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints the Python of scripts/ and examples/ and checks its types.
+# Lints the Python of the repository and checks its types.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # Older than this check: the list may only shrink.

@@ -17,7 +17,7 @@ skip() {
 command -v npm >/dev/null && node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)' ||
   skip "Node.js 26 or newer, or npm, is missing." "Install Node.js 26 or newer, with npm."
 mkdir -p "$place"
-cp scripts/query_api/{package.json,package-lock.json,client.test.mjs} "$place"
+cp tests/query_api/{package.json,package-lock.json,client.test.mjs} "$place"
 if ! cmp -s "$place/package-lock.json" "$place/installed"; then
   timeout --kill-after=10 300 npm ci --ignore-scripts --no-audit --no-fund --prefix "$place" >&2 ||
     skip "The client cannot be installed." "Let npm reach its registry."

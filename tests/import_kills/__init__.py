@@ -1,0 +1,1 @@
+"""Kills and resumes a large import."""

@@ -1,0 +1,1 @@
+"""Has tools of others read the manifests of jobs: make manifests"""

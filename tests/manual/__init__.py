@@ -1,0 +1,1 @@
+"""Runs the examples of the manual: make docs-commands"""

@@ -1,0 +1,1 @@
+"""Copies a real Neo4j: make neo4j"""

@@ -1,0 +1,1 @@
+"""Has DuckDB and Spark read Parquet exports: make duckdb, make spark"""

@@ -1,0 +1,1 @@
+"""Checks the noise and the budgets of private queries: make privacy"""

@@ -1,0 +1,1 @@
+"""Has tools of others check receipts and tokens: make receipts"""

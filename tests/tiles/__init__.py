@@ -1,0 +1,1 @@
+"""Reads a published ledger with tools of others: make tiles"""

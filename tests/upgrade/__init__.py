@@ -1,0 +1,1 @@
+"""Rehearses a rolling upgrade: make upgrade"""
