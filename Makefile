@@ -39,6 +39,9 @@ TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 GUIDED := $(filter 1,$(PGO))
 PROGRAMS := $(TARGET)/$(if $(GUIDED),$(shell rustc --print host-tuple)/guided,release)
 
+# $(call pytest,ARGUMENTS[,FOLDER]) runs tests with the packages that FOLDER locks, by default those of tests/.
+pytest = REQUIREMENTS=$(or $2,tests)/requirements.txt scripts/python.sh --or-skip $@ -m pytest $1
+
 .PHONY: help setup build packages demo cluster test test-rust tck differential drivers neo4j crash soak siege check-data bench lint fmt fuzz clean
 
 # `##` describes an everyday target, and `#>` one of the others.

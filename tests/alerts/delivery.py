@@ -4,7 +4,8 @@ import time
 
 import neo4j
 
-from tests.harness.program import Program, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program
 from tests.releases import sites
 from tests.releases.report import Report, assert_equal
 from tests.releases.tenant import Tenant

@@ -12,7 +12,7 @@ import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
-from tests.harness.program import wait_for
+from tests.harness.processes import wait_for
 from tests.upgrade.test_upgrade import free_ports
 
 from .files import ROUTES

@@ -12,7 +12,8 @@ import httpx2
 from mcp import Client, StdioServerParameters
 from mcp.client.streamable_http import streamable_http_client
 
-from tests.harness.program import ENVIRONMENT, SECONDS_MAX, Program, Row, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness.program import ENVIRONMENT, Program, Row
 
 TOKEN_FILE = "mcp.token"
 

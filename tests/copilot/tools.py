@@ -11,7 +11,8 @@ import stat
 import httpx2
 from mcp import MCPError
 
-from tests.harness.program import SECONDS_MAX, Program, Row, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness.program import Program, Row
 
 from .doors import TOKEN_FILE, Door, Session, address, connected, listening, raw, token
 

@@ -15,7 +15,8 @@ from collections.abc import Iterable
 
 import open_envelope
 
-from tests.harness.program import Program, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program
 
 from . import keyring, rocks, search
 from .keyring import Keyring

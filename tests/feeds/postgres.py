@@ -15,7 +15,7 @@ from typing import Any
 
 import psycopg2
 
-from tests.harness.program import SECONDS_MAX, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
 
 # The caller's settings could name another server.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("PG", "RETROGRAPH_"))}

@@ -7,7 +7,8 @@ import sys
 from decimal import Decimal
 from typing import Any
 
-from tests.harness.program import SECONDS_MAX, Program
+from tests.harness.processes import SECONDS_MAX
+from tests.harness.program import Program
 
 from .common import same, table, version
 from .postgres import ENVIRONMENT, Database

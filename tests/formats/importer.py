@@ -7,7 +7,8 @@ import shlex
 import subprocess
 import sys
 
-from tests.harness.program import ENVIRONMENT, SECONDS_MAX, Program
+from tests.harness.processes import SECONDS_MAX
+from tests.harness.program import ENVIRONMENT, Program
 
 from .graph import Graph
 

@@ -12,7 +12,8 @@ from typing import Any
 import neo4j
 from graphdatascience import GraphDataScience
 
-from tests.harness.program import Program, Row, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program, Row
 
 # The graph that a new server makes.
 DATABASE = "neo4j"
@@ -48,7 +49,7 @@ def connected(program: Program, credential: str | None = None) -> Iterator[neo4j
     pattern = re.compile(r"listening on (bolt://\S+)\s")
     wait_for("the Bolt address", lambda: bool(pattern.search(log.read_text())))
     user, password = (credential or (program.folder / program.data / "admin.credential").read_text().strip()).split(":", 1)
-    url = pattern.findall(log.read_text())[0]
+    url = pattern.findall(log.read_text())[-1]
     with neo4j.GraphDatabase.driver(url, auth=(user, password), telemetry_disabled=True) as driver:
         yield driver
 

@@ -5,7 +5,8 @@ import shlex
 import string
 import subprocess
 
-from tests.harness.program import ENVIRONMENT, SECONDS_MAX, Program
+from tests.harness.processes import SECONDS_MAX
+from tests.harness.program import ENVIRONMENT, Program
 from tests.releases import sites
 from tests.releases.files import ROOT
 from tests.releases.report import Report, assert_equal

@@ -11,7 +11,8 @@ import urllib.parse
 import urllib.request
 from typing import Any
 
-from tests.harness.program import SECONDS_MAX, Row, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness.program import Row
 from tests.releases.sites import PASSWORD
 
 from .services import Service

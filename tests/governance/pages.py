@@ -6,7 +6,7 @@ import tempfile
 
 import pypdf
 
-from tests.harness.program import SECONDS_MAX
+from tests.harness.processes import SECONDS_MAX
 
 TAGS = {"html", "head", "meta", "title", "style", "body", "h1", "h2", "ul", "li", "section", "table", "tr", "th", "td", "p", "hr"}
 

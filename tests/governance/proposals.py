@@ -6,7 +6,8 @@ import statistics
 import tempfile
 import time
 
-from tests.harness.program import Program, Row, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program, Row
 from tests.releases import sites
 from tests.releases.report import Report, assert_equal
 from tests.releases.sites import Site

@@ -4,7 +4,8 @@ import functools
 
 import neo4j
 
-from tests.harness.program import Program, Row, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program, Row
 from tests.releases import sites
 from tests.releases.report import Report, assert_equal
 from tests.releases.sites import PASSWORD, Site

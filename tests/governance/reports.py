@@ -8,7 +8,8 @@ import secrets
 
 import standardwebhooks
 
-from tests.harness.program import Program, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program
 from tests.releases import sites
 from tests.releases.report import Report, assert_equal
 from tests.releases.sites import PASSWORD, Server, Site

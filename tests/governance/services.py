@@ -5,7 +5,7 @@ import subprocess
 import urllib.request
 from typing import Any
 
-from tests.harness.program import SECONDS_MAX, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
 from tests.upgrade.test_upgrade import free_ports
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))

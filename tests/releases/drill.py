@@ -12,7 +12,8 @@ import subprocess
 
 from pages import anchors
 
-from tests.harness.program import Program, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program
 from tests.harness.skips import skip
 
 from . import sites

@@ -6,7 +6,8 @@ import pathlib
 import subprocess
 from collections.abc import Iterator
 
-from tests.harness.program import Program, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program
 from tests.harness.skips import skip
 
 from . import sites

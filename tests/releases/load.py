@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 import neo4j
 
-from tests.harness.program import SECONDS_MAX, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
 
 from .report import assert_equal
 from .tenant import ACCOUNTS, READ, Tenant

@@ -8,7 +8,8 @@ from typing import Any
 
 import neo4j
 
-from tests.harness.program import SECONDS_MAX, Program, Row, wait_for
+from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness.program import Program, Row
 from tests.upgrade.test_upgrade import Cluster, Member, free_ports, hand_over
 
 # The password of every user but the administrator.

@@ -4,7 +4,8 @@ import json
 import subprocess
 from typing import Any
 
-from tests.harness.program import Row, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Row
 
 from .report import assert_equal
 from .sites import PASSWORD, Site

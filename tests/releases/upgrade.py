@@ -12,7 +12,8 @@ from unittest import mock
 import interfaces
 import rocksdict
 
-from tests.harness.program import Program, Row, wait_for
+from tests.harness.processes import wait_for
+from tests.harness.program import Program, Row
 from tests.harness.skips import skip
 
 from . import sites
