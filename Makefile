@@ -163,21 +163,18 @@ query-api-neo4j: test-programs #> Compare the responses of the HTTP Query API wi
 
 .PHONY: tiles receipts
 tiles: test-programs #> Read a published ledger with tools of others
-	scripts/python.sh --or-skip tiles -m tests.tiles.test_tiles --program $(TARGET)/debug/examples/publish_log
+	$(call pytest,tests/tiles)
 
 receipts: test-programs #> Have tools of others check receipts
-	scripts/python.sh --or-skip receipts -m tests.receipts.test_receipts $(TARGET)/debug/examples/receipt
-	scripts/python.sh --or-skip tokens -m tests.receipts.test_tokens $(TARGET)/debug/retrograph
+	$(call pytest,tests/receipts)
 
 .PHONY: manifests
 manifests: test-programs #> Have tools of others read what jobs say of themselves
-	REQUIREMENTS=tests/lineage/requirements.txt scripts/python.sh --or-skip manifests -m tests.lineage.test_manifests \
-		$(TARGET)/debug/retrograph
+	$(call pytest,tests/lineage)
 
 .PHONY: privacy
 privacy: test-programs #> Compare the noise of private queries with SciPy, and their composition with dp-accounting
-	REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh --or-skip privacy -m tests.privacy.test_privacy \
-		$(TARGET)/debug/retrograph
+	$(call pytest,tests/privacy,tests/privacy)
 
 .PHONY: custody
 custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value

@@ -79,7 +79,7 @@ class Process:
         with self.log.open("ab") as log:
             self.log_start = log.tell()
             command = [str(word) for word in self.command]
-            self.child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **self.how)
+            self.child = subprocess.Popen(command, **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **self.how})
         try:
             if isinstance(self.ready, str):
                 self.await_output(self.ready)
@@ -92,12 +92,12 @@ class Process:
     def assert_running(self) -> None:
         assert self.child and self.child.poll() is None, f"{self.command[0]} has ended:\n{self.output}"
 
-    def await_condition(self, what: str, holds: Callable[[], object]) -> None:
+    def await_condition(self, what: str, holds: Callable[[], object], seconds_max: float | None = None) -> None:
         def is_there() -> object:
             self.assert_running()
             return holds()
 
-        wait_for(f"{self.command[0]} {what}", is_there, self.start_seconds_max)
+        wait_for(f"{self.command[0]} {what}", is_there, seconds_max or self.start_seconds_max)
 
     def await_output(self, pattern: str) -> str:
         """Waits for a regular expression, and returns the text of its group, or else of the whole match."""

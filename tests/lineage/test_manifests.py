@@ -1,13 +1,5 @@
-#!/usr/bin/env python3
-"""The libraries of W3C PROV and of OpenLineage read what `retrograph manifest` says of an import and an export.
-
-    REQUIREMENTS=tests/lineage/requirements.txt scripts/python.sh -m tests.lineage.test_manifests target/debug/retrograph
-"""
+"""The libraries of W3C PROV and of OpenLineage read what `retrograph manifest` says of an import and an export."""
 import json
-import pathlib
-import subprocess
-import sys
-import tempfile
 from typing import Any
 
 from openlineage.client.event_v2 import InputDataset, Job, OutputDataset, Run, RunEvent, RunState
@@ -18,14 +10,13 @@ PEOPLE = 2500
 BATCH = 1000
 
 
-def check_prov(text: str, generated: int) -> str:
+def check_prov(text: str, generated: int) -> None:
     document = ProvDocument.deserialize(content=text, format="json")
     kinds = [ProvEntity, ProvActivity, ProvAgent, ProvGeneration, ProvUsage]
     counts = [len(list(document.get_records(kind))) for kind in kinds]
     # One job by one user, which uses one entity and generates the others.
     assert counts == [generated + 1, 1, 1, generated, 1], counts
     assert "people" in document.get_provn()
-    return f"prov: {sum(counts)} records"
 
 
 def without_facets(value: object) -> Any:
@@ -34,7 +25,7 @@ def without_facets(value: object) -> Any:
     return [without_facets(item) for item in value] if isinstance(value, list) else value
 
 
-def check_lineage(text: str) -> str:
+def check_lineage(text: str) -> None:
     events = [json.loads(line) for line in text.splitlines()]
     for event in events:
         read = RunEvent(
@@ -50,26 +41,14 @@ def check_lineage(text: str) -> str:
         written = without_facets(Serde.to_dict(read)) | {"schemaURL": event["schemaURL"]}
         assert event == written, written
     assert [event["eventType"] for event in events] == ["START", "COMPLETE"]
-    return f"openlineage: {len(events)} events"
 
 
-def main() -> None:
-    program = str(pathlib.Path(sys.argv[1]).resolve())
-    with tempfile.TemporaryDirectory() as folder:
-
-        def run(*arguments: str) -> str:
-            command = [program, *arguments, "--data", "data"]
-            return subprocess.run(command, cwd=folder, check=True, stdout=subprocess.PIPE, text=True).stdout
-
-        rows = "".join(f"{number},Person {number}\n" for number in range(PEOPLE))
-        pathlib.Path(folder, "people.csv").write_text(f"id:ID,name\n{rows}")
-        run("import", "csv", "--graph", "g", "--nodes", "people.csv", "--batch", str(BATCH))
-        run("export", "g", "--to", "people.jsonl", "--job", "all people")
-        # An import makes a version with each commit, an export one file.
-        for job, generated in [("people", -(-PEOPLE // BATCH)), ("all people", 1)]:
-            print(check_prov(run("manifest", "g", job, "--as", "prov"), generated))
-            print(check_lineage(run("manifest", "g", job, "--as", "openlineage")))
-
-
-if __name__ == "__main__":
-    main()
+def test_the_manifests_of_an_import_and_an_export_are_read(program):
+    rows = "".join(f"{number},Person {number}\n" for number in range(PEOPLE))
+    (program.folder / "people.csv").write_text(f"id:ID,name\n{rows}")
+    program.run(f"import csv --graph g --nodes people.csv --batch {BATCH}")
+    program.run("export g --to people.jsonl --job", "all people")
+    # An import makes a version with each commit, an export one file.
+    for job, generated in [("people", -(-PEOPLE // BATCH)), ("all people", 1)]:
+        check_prov(program.run("manifest g --as prov", job), generated)
+        check_lineage(program.run("manifest g --as openlineage", job))

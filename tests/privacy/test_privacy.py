@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Compares the noise of private queries with SciPy's distribution, and their composition with dp-accounting.
-
-    REQUIREMENTS=scripts/privacy/requirements.txt scripts/python.sh -m tests.privacy.test_privacy target/debug/retrograph
 
 The server's noise has no seed. Each of the six statistical tests fails a correct server once in a million runs.
 """
@@ -11,18 +8,14 @@ import functools
 import http.client
 import json
 import math
-import pathlib
-import re
-import subprocess
-import sys
-import tempfile
-import time
-from collections.abc import Iterator
 from typing import Any
 
 import numpy
+import pytest
 from dp_accounting.pld import privacy_loss_distribution
 from scipy import stats
+
+from tests.harness.program import Server
 
 P_MIN = 1e-6
 BINS = 10_000
@@ -30,7 +23,6 @@ QUERIES = 5
 CELLS = 40
 WRONG_FACTORS = (0.9, 1.1)
 DISCRETISATION = 1e-4
-START_SECONDS_MAX = 120
 
 # One person has at most two accounts in one group, each with a balance of at most 5.
 ROWS_PER_UNIT, BALANCE_MAX, AGE_MAX = 2, 5, 10
@@ -45,7 +37,7 @@ MODEL = {
 PEOPLE, ACCOUNTS = "(p:Person)", "(p:Person)-[:OWNS]->(a:Account)"
 
 
-class Server:
+class Api:
     """The administrator's connection to the Query API."""
 
     def __init__(self, port: int, credential: str) -> None:
@@ -72,28 +64,17 @@ class Server:
         self.rows(graph, "CALL privacy.setBudget($graph, 'tenant', 'main', {epsilon: 100})", graph=graph)
 
 
-@contextlib.contextmanager
-def serving(program: str, folder: pathlib.Path) -> Iterator[Server]:
-    data, log = folder / "data", folder / "log"
-    command = [program, "serve", "--data", str(data), "--listen", "127.0.0.1:0"]
-    command += ["--http-listen", "127.0.0.1:0", "--http-console"]
-    with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as process:
-        try:
-            deadline = time.monotonic() + START_SECONDS_MAX
-            while not (match := re.search(r"listening on http://127\.0\.0\.1:(\d+)\D", log.read_text())):
-                if process.poll() is not None or time.monotonic() > deadline:
-                    sys.exit(f"The server did not start:\n{log.read_text()}")
-                time.sleep(0.1)
-            yield Server(int(match.group(1)), (data / "admin.credential").read_text().strip())
-        finally:
-            process.kill()
+@pytest.fixture
+def api(program):
+    with Server(program, "--http-listen", "127.0.0.1:0", "--http-console") as server:
+        yield Api(server.port("http"), program.credential)
 
 
-def empty_bins(server: Server, epsilon: float, pattern: str, aggregates: str) -> list[dict[str, Any]]:
+def empty_bins(api: Api, epsilon: float, pattern: str, aggregates: str) -> list[dict[str, Any]]:
     """Sums over bins without rows are pure noise. Each query has other bins, so that it gets no stored answer."""
     statement = f"PRIVATE EPSILON {epsilon} MATCH {pattern} RETURN bin(p.age, $edges) AS bin, {aggregates}"
     edges = [list(range(first, first + BINS + 1)) for first in range(100, 100 + QUERIES)]
-    rows = [row for own in edges for row in server.rows("noise", statement, edges=own)]
+    rows = [row for own in edges for row in api.rows("noise", statement, edges=own)]
     assert len(rows) == QUERIES * BINS, len(rows)
     return rows
 
@@ -107,7 +88,7 @@ def fit(draws: list[int], scale: float) -> float:
     return float(stats.chisquare(observed, expected).pvalue)
 
 
-def check_noise(rows: list[dict[str, Any]], column: str, scale: float) -> str:
+def check_noise(rows: list[dict[str, Any]], column: str, scale: float) -> None:
     draws = [row[column] for row in rows]
     p_value = fit(draws, scale)
     assert p_value >= P_MIN, f"{column} does not fit the scale {scale}: p = {p_value}"
@@ -122,10 +103,20 @@ def check_noise(rows: list[dict[str, Any]], column: str, scale: float) -> str:
     covering = sum(low <= 0 <= high for low, high in intervals)
     share = covering / len(draws)
     assert stats.binomtest(covering, len(draws), 1 - 2 * distribution.sf(margin)).pvalue >= P_MIN, share
-    return f"{column}: {len(draws)} draws fit the scale {scale:g} (p = {p_value:.3f}), and {share:.1%} of the intervals cover"
+    print(f"{column}: {len(draws)} draws fit the scale {scale:g} (p = {p_value:.3f}), and {share:.1%} of the intervals cover")
 
 
-def check_composition(server: Server) -> str:
+def test_the_noise_has_the_scale_of_its_query(api):
+    # The scale is the most that one unit can change an aggregate, divided by the aggregate's share of ε.
+    api.release("noise")
+    check_noise(empty_bins(api, 2, PEOPLE, "sum(p.age) AS alone"), "alone", AGE_MAX / 2)
+    rows = empty_bins(api, 1, ACCOUNTS, "sum(p.age) AS ages, sum(a.balance) AS balances")
+    check_noise(rows, "ages", ROWS_PER_UNIT * AGE_MAX / 0.5)
+    check_noise(rows, "balances", ROWS_PER_UNIT * BALANCE_MAX / 0.5)
+
+
+def test_budgets_compose_as_in_dp_accounting(api):
+    api.release("composition")
     # Each query has its ε, and the sensitivities of the measurements that share it. An average is a count and a sum.
     series = [
         (0.5, f"{PEOPLE} RETURN count(*)", [1]),
@@ -136,8 +127,8 @@ def check_composition(server: Server) -> str:
     ]
     # A repeated query gets the stored answer, which is no further measurement.
     for epsilon, query, _ in [*series, series[0]]:
-        server.rows("composition", f"PRIVATE EPSILON {epsilon} MATCH {query}")
-    [budget] = [row for row in server.rows("system", "SHOW BUDGETS") if row["graph"] == "composition"]
+        api.rows("composition", f"PRIVATE EPSILON {epsilon} MATCH {query}")
+    [budget] = [row for row in api.rows("system", "SHOW BUDGETS") if row["graph"] == "composition"]
     total = budget["totalEpsilon"]
     assert (budget["spent"], budget["totalDelta"]) == (total, 0), budget
 
@@ -162,23 +153,4 @@ def check_composition(server: Server) -> str:
     limit = upper.get_epsilon_for_delta(1e-12)
     rounding = DISCRETISATION * sum(len(sensitivities) for _, _, sensitivities in series)
     assert math.isclose(total, limit, abs_tol=rounding), (total, limit)
-    return f"composition: SHOW BUDGETS has epsilon {total}, and dp-accounting {limit:.4f} at delta 1e-12"
-
-
-def main() -> None:
-    if len(sys.argv) != 2:
-        sys.exit(f"usage: {sys.argv[0]} PROGRAM")
-    with tempfile.TemporaryDirectory() as folder, serving(sys.argv[1], pathlib.Path(folder)) as server:
-        # The scale is the most that one unit can change an aggregate, divided by the aggregate's share of ε.
-        server.release("noise")
-        rows = empty_bins(server, 2, PEOPLE, "sum(p.age) AS alone")
-        print(check_noise(rows, "alone", AGE_MAX / 2))
-        rows = empty_bins(server, 1, ACCOUNTS, "sum(p.age) AS ages, sum(a.balance) AS balances")
-        print(check_noise(rows, "ages", ROWS_PER_UNIT * AGE_MAX / 0.5))
-        print(check_noise(rows, "balances", ROWS_PER_UNIT * BALANCE_MAX / 0.5))
-        server.release("composition")
-        print(check_composition(server))
-
-
-if __name__ == "__main__":
-    main()
+    print(f"composition: SHOW BUDGETS has epsilon {total}, and dp-accounting {limit:.4f} at delta 1e-12")

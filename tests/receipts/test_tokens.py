@@ -1,23 +1,20 @@
-#!/usr/bin/env python3
-"""The reference implementation of SD-JWT checks what `retrograph disclose --fields` writes, and scitt-cose real receipts.
-
-    scripts/python.sh -m tests.receipts.test_tokens target/debug/retrograph
-"""
+"""The reference implementation of SD-JWT checks what `retrograph disclose --fields` writes, and scitt-cose real receipts."""
 import base64
 import json
-import pathlib
-import subprocess
 import sys
-import tempfile
 from typing import Any
 
+import pytest
 from jwcrypto.common import JWException
 from jwcrypto.jwk import JWK
 from sd_jwt.holder import SDJWTHolder
 from sd_jwt.verifier import SDJWTVerifier
 
+from tests.harness import tools
+from tests.harness.program import ROOT
+
 QUERY = "RETURN $name + ' ~ \"ä\"' AS name"
-CHECK = pathlib.Path(__file__).resolve().parents[2] / "examples" / "receipts" / "check_receipt.py"
+CHECK = ROOT / "examples/receipts/check_receipt.py"
 FIELDS = {"query", "parameters", "principal", "purpose", "rows"}
 
 
@@ -37,30 +34,30 @@ def claims(token: str, key: JWK) -> dict[str, Any] | None:
         return None
 
 
-def main() -> None:
-    program = str(pathlib.Path(sys.argv[1]).resolve())
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
+@pytest.fixture
+def receipt(program):
+    program.run("graph create g")
+    program.run("query g --param name=Ada --actor ana --receipt r.cose", QUERY)
+    return program.folder / "r.cose"
 
-        def run(*arguments: str) -> str:
-            command = [program, *arguments, "--data", "data"]
-            return subprocess.run(command, cwd=folder, check=True, stdout=subprocess.PIPE, text=True).stdout
 
-        run("graph", "create", "g")
-        run("query", "g", QUERY, "--param", "name=Ada", "--actor", "ana", "--receipt", "r.cose")
-        run("disclose", "r.cose", "--fields", "query,principal,rows", "--to", "r.jwt")
-        receipt = run("verify", "r.cose", "--log-key", "data/signing.pub")
-        whole = (folder / "r.cose").read_bytes()
-        (folder / "changed.cose").write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
-        run("receipts", "get", "system", "--commit", "1", "--to", "act.cose")
-        for file, code in [("r.cose", 0), ("changed.cose", 1), ("act.cose", 0)]:
-            checked = subprocess.run([sys.executable, CHECK, file, "data/signing.pub"], cwd=folder, check=False, capture_output=True)
-            assert checked.returncode == code and file.encode() in checked.stdout + checked.stderr, checked
-        token = (folder / "r.jwt").read_text()
-        key = key_of((folder / "data" / "signing.pub").read_text().strip())
+def test_scitt_cose_checks_real_receipts(program, receipt):
+    whole = receipt.read_bytes()
+    (program.folder / "changed.cose").write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
+    program.run("receipts get system --commit 1 --to act.cose")
+    for file, code in [("r.cose", 0), ("changed.cose", 1), ("act.cose", 0)]:
+        checked = tools.attempt(sys.executable, CHECK, file, "data/signing.pub", cwd=program.folder)
+        assert checked.returncode == code and file in checked.stdout + checked.stderr, checked
+
+
+def test_sd_jwt_reads_the_fields_shown_and_no_other(program, receipt):
+    program.run(f"disclose {receipt.name} --fields query,principal,rows --to r.jwt")
+    verified = program.run(f"verify {receipt.name} --log-key data/signing.pub")
+    token = (program.folder / "r.jwt").read_text()
+    key = key_of((program.folder / "data/signing.pub").read_text().strip())
 
     shown = claims(token, key)
-    assert shown and shown["sub"] in receipt, shown
+    assert shown and shown["sub"] in verified, shown
     assert {field: shown[field] for field in FIELDS & set(shown)} == {"query": QUERY, "principal": "ana", "rows": 1}
 
     holder = SDJWTHolder(token)
@@ -73,8 +70,3 @@ def main() -> None:
     salt, field, _ = json.loads(base64.urlsafe_b64decode(disclosures[-1] + "=="))
     forged = claims(f"{signed}~{encode(json.dumps([salt, field, 2]).encode())}~", key)
     assert not forged or field not in forged, forged
-    print("sd-jwt: reads the fields shown, and no other")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
 """Checks a log as it is published with tools of others: tlog-scales reads and proves entries from tiles, verifies both signatures
 of the tree head and finds a changed byte; OpenSSL opens the sealed key.
-
-    scripts/python.sh -m tests.tiles.test_tiles --program target/debug/examples/publish_log
 """
-import argparse
 import base64
 import json
-import logging
 import pathlib
 import subprocess
 import sys
-import tempfile
 
 from tlog_scales.backend import LocalBackend
 from tlog_scales.reader import TilesReader
 from tlog_scales.signing import Vkey, VkeySet
 from tlog_scales.tlog import Checkpoint
+
+from tests.harness import tools
 
 # Sizes around the ends of tiles of the first two levels.
 SIZES = (1, 256, 257, 70_000)
@@ -72,26 +68,15 @@ def check_sealed_key(private: pathlib.Path) -> None:
     assert opened.stdout.endswith(public), record["key"]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--program", required=True, help="the example publish_log of retrograph-heads")
-    program = parser.parse_args().program
-    # The library reports each signature that fails, as some here shall.
-    logging.disable(logging.WARNING)
-    with tempfile.TemporaryDirectory() as place:
-        older = None
-        for size in SIZES:
-            folder = pathlib.Path(place, str(size))
-            printed = subprocess.run([program, str(folder), str(size)], capture_output=True, check=True, text=True)
-            check_entries(folder, size)
-            check_signatures(folder, printed.stdout.split())
-            if older is not None:
-                check_growth(folder, older)
-            older = folder
-        check_sealed_key(folder / "private")
-        check_tampering(folder)
-    print(f"tiles: logs of {', '.join(map(str, SIZES))} entries read, proven and verified by tlog-scales")
-
-
-if __name__ == "__main__":
-    main()
+def test_published_logs_are_read_proven_and_verified(program):
+    older = None
+    for size in SIZES:
+        folder = program.folder / str(size)
+        keys = tools.run(program.example("publish_log"), folder, size).split()
+        check_entries(folder, size)
+        check_signatures(folder, keys)
+        if older is not None:
+            check_growth(folder, older)
+        older = folder
+    check_sealed_key(folder / "private")
+    check_tampering(folder)
