@@ -222,7 +222,7 @@ python-package: test-programs #> Build the Python wheel, and run its tests and t
 
 .PHONY: psi
 psi: test-programs #> Run a client of private set intersection that uses another RFC 9497 library against a server
-	scripts/psi/test.sh $(TARGET)/debug/retrograph
+	$(call pytest,tests/psi)
 
 .PHONY: duckdb spark
 duckdb: test-programs #> Have DuckDB rebuild past states from a Parquet export, and compare them with AS OF
@@ -240,16 +240,14 @@ fuzz-saved: setup
 
 gauntlet: test-programs fuzz-saved #> Check the cases, the adapters and the saved fuzz inputs, and that planted faults fail
 	$(TARGET)/debug/retrograph check cases adapters --junit $(TARGET)/gauntlet.xml
-	@if ! command -v python3 >/dev/null; then scripts/skips.sh note gauntlet "python3 is missing." "Install python3."; \
-	else python3 -m tests.gauntlet $(TARGET)/debug/retrograph; fi
+	$(call pytest,tests/gauntlet)
 
 .PHONY: docs docs-commands
 docs: ## Check the links of all Markdown files, and build the manual as a site in target/book
 	@scripts/manual/build.sh $(TARGET)/book
 
 docs-commands: test-programs #> Run the commands of the README and the guides, and compare their output
-	@if ! command -v openssl >/dev/null; then scripts/skips.sh note docs-commands "openssl is missing." "Install openssl."; \
-	else PYTHONPATH=scripts/manual scripts/python.sh --or-skip docs-commands -m tests.manual.test_commands $(TARGET)/debug/retrograph; fi
+	$(call pytest,tests/manual)
 
 .PHONY: anchor
 anchor: #> Check and build retrograph-anchor, which is outside of the workspace

@@ -1,5 +1,5 @@
 // Runs the client against a real server, and compares its answers with a plain intersection.
-// scripts/psi/test.sh starts that server, makes the offers, and sets the variables that this file reads.
+// tests/psi/test_client.py starts that server, makes the offers, and sets the variables that this file reads.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";

@@ -1,16 +1,13 @@
 """Copies of case folders, and what `retrograph check` says about them."""
 import dataclasses
-import os
 import pathlib
 import shutil
 import subprocess
 from collections.abc import Sequence
 from xml.etree import ElementTree
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SECONDS_MAX = 120
-# The caller's settings could name a server or a collector of traces.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("RETROGRAPH_")}
+from tests.harness import tools
+from tests.harness.program import ROOT, Program
 
 
 @dataclasses.dataclass(frozen=True)
@@ -22,24 +19,19 @@ class Result:
     failed: dict[str, str]
 
 
-def copy(case: str, scratch: pathlib.Path) -> pathlib.Path:
+def copy(case: str, program: Program) -> pathlib.Path:
     """Copies a folder of the repository, in place of the copy before it."""
-    folder = scratch / "case"
+    folder = program.folder / "case"
     shutil.rmtree(folder, ignore_errors=True)
     shutil.copytree(ROOT / case, folder)
     return folder
 
 
-def attempt(
-    program: pathlib.Path, folder: pathlib.Path, *options: str, wrapper: Sequence[str] = ()
-) -> subprocess.CompletedProcess[str]:
-    command = [*wrapper, str(program), "check", str(folder), *options]
-    return subprocess.run(
-        command, cwd=folder.parent, env=ENVIRONMENT, capture_output=True, text=True, timeout=SECONDS_MAX, check=False
-    )
+def attempt(program: Program, folder: pathlib.Path, *options: str, wrapper: Sequence[str] = ()) -> subprocess.CompletedProcess[str]:
+    return tools.attempt(*wrapper, program.path, "check", folder, *options, cwd=folder.parent)
 
 
-def check(program: pathlib.Path, folder: pathlib.Path, wrapper: Sequence[str] = ()) -> Result:
+def check(program: Program, folder: pathlib.Path, wrapper: Sequence[str] = ()) -> Result:
     report = folder / "results.xml"
     done = attempt(program, folder, "--junit", str(report), wrapper=wrapper)
     assert report.exists(), f"check exits with {done.returncode} and writes no report:\n{done.stdout}{done.stderr}"

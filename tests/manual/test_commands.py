@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Runs the code blocks of the README and the guides, and compares their output with what the pages show.
-
-    scripts/python.sh -m tests.manual.test_commands target/debug/retrograph [PAGE…]
 
 Each page gets a temporary directory with the demo case in ./demo-data, and its blocks run there in order. Code inside a
 sentence is not run. A block that is fenced as `python` is a Python program. In other blocks, the first line of each paragraph
@@ -31,20 +28,19 @@ import contextlib
 import os
 import shutil
 import signal
-import sys
-import tempfile
 import textwrap
-import time
-from collections import Counter
 from collections.abc import Iterator
-from pathlib import Path
 
-from pages import ROOT
+import pytest
 
-from .steps import Example, Failure, Step, examples
+from tests.harness import tools
+from tests.harness.program import ROOT
+
+from .steps import Failure, Step, examples
 from .terminal import Terminal
 
 STEP_SECONDS_MAX = 180
+PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/guide/*.md"))]
 
 
 @contextlib.contextmanager
@@ -64,64 +60,41 @@ def attempt(description: str) -> Iterator[None]:
         signal.alarm(0)
 
 
-def environment_in(work: Path, program: Path) -> dict[str, str]:
+@pytest.fixture(scope="module")
+def environment(shared_program):
     """Puts the program on the path. The caller's settings, credentials and proxies are not passed on."""
+    tools.require("Install openssl.", "openssl")
+    work = shared_program.folder
     (work / "bin").mkdir()
-    (work / "bin/retrograph").symlink_to(program)
+    (work / "bin/retrograph").symlink_to(shared_program.path)
     path = f"{work / 'bin'}{os.pathsep}{os.environ['PATH']}"
     return {"PATH": path, "HOME": str(work), "TMPDIR": str(work), "USER": "reader", "TERM": "dumb", "TZ": "UTC"}
 
 
-def run_page(name: str, page: list[Example], terminal: Terminal, counts: Counter[str]) -> None:
-    for example in page:
-        if reason := example.excuse:
-            print(f"{name}:{example.line}: not run: {reason}")
-            counts["not run"] += 1
-            continue
-        for step in example.steps:
-            with attempt(f"line {step.line}: {step.text}"):
-                terminal.run(step, example.until)
-            counts["outputs"] += bool(step.output)
-        counts["ran"] += not example.is_setup
-    with attempt("at the end of the page:"):
-        terminal.finish()
-
-
-def check(pages: list[Path], program: Path, work: Path) -> bool:
-    environment = environment_in(work, program)
-    (work / "case").mkdir()
+@pytest.fixture(scope="module")
+def demo_case(shared_program, environment):
+    folder = shared_program.folder / "case"
+    folder.mkdir()
     with contextlib.ExitStack() as cleanup, attempt("The demo case cannot be loaded:"):
-        Terminal(work / "case", environment, cleanup).run(Step(0, "bash", "retrograph demo --data ./demo-data"), None)
-    counts: Counter[str] = Counter()
-    for number, page in enumerate(pages):
-        name, began = os.path.relpath(page), time.monotonic()
-        folder = shutil.copytree(work / "case", work / f"page-{number}")
-        try:
-            with contextlib.ExitStack() as cleanup:
-                run_page(name, list(examples(page.read_text(encoding="utf-8"))), Terminal(folder, environment, cleanup), counts)
-            print(f"{name}: passed in {time.monotonic() - began:.1f} s", flush=True)
-        except Failure as failure:
-            print(f"{name}: FAILED: {failure}", flush=True)
-            counts["failed"] += 1
-    print(
-        f"{counts['ran']} blocks ran, {counts['outputs']} outputs were compared, and {counts['not run']} blocks are marked as "
-        f"not run. {counts['failed']} of {len(pages)} pages failed."
-    )
-    return counts["ran"] > 0 and counts["failed"] == 0
+        Terminal(folder, environment, cleanup).run(Step(0, "bash", "retrograph demo --data ./demo-data"), None)
+    return folder
 
 
-def main() -> None:
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    pages = [Path(name) for name in sys.argv[2:]] or [ROOT / "README.md", *sorted(ROOT.glob("docs/guide/*.md"))]
-    # Unwinding stops the servers and removes the directory.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("The check was terminated."))
-    try:
-        with tempfile.TemporaryDirectory() as work:
-            sys.exit(0 if check(pages, Path(sys.argv[1]).resolve(), Path(work)) else 1)
-    except Failure as failure:
-        sys.exit(str(failure))
+def test_some_blocks_are_run():
+    assert any(not (it.excuse or it.is_setup) for page in PAGES for it in examples(page.read_text(encoding="utf-8")))
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_a_page_shows_what_its_commands_print(page, demo_case, environment):
+    folder = shutil.copytree(demo_case, demo_case.with_name(f"page-{PAGES.index(page)}"))
+    with contextlib.ExitStack() as cleanup:
+        terminal = Terminal(folder, environment, cleanup)
+        for example in list(examples(page.read_text(encoding="utf-8"))):
+            if example.excuse:
+                print(f"line {example.line}: not run: {example.excuse}")
+                continue
+            for step in example.steps:
+                with attempt(f"line {step.line}: {step.text}"):
+                    terminal.run(step, example.until)
+        with attempt("at the end of the page:"):
+            terminal.finish()

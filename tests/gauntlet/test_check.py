@@ -1,22 +1,32 @@
-"""Runs all parts of the suite."""
+"""Plants faults in copies of cases, and runs `retrograph check` on them."""
 import codecs
 import json
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 
-from tests.harness.skips import skip
+import pytest
 
-from .faults import ADD_VACUOUS, CASE, FAULTS, SET_UP, VACUOUS, Fault
-from .folders import Result, attempt, check, copy
+from tests.harness.tools import skip
+
+from .faults import ADD_VACUOUS, CASE, FAULTS, SET_UP, VACUOUS
+from .folders import attempt, check, copy
 
 SMALL_CASE = 'graph = "g"\n[[queries]]\nname = "{name}"\nquery = "RETURN 1"\nrows = "[[{expected}]]"\n'
 
 
-def check_fault(program: pathlib.Path, scratch: pathlib.Path, fault: Fault, sound: Result) -> None:
-    folder = copy(fault.case, scratch)
+@pytest.fixture(scope="module")
+def sound(shared_program):
+    """The result of the case without a fault."""
+    result = check(shared_program, copy(CASE, shared_program))
+    assert result.code == 0 and result.passed and not result.failed
+    return result
+
+
+@pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.name)
+def test_a_fault_fails_only_its_checks(program, fault, sound):
+    folder = copy(fault.case, program)
     fault.plant(folder)
     result = check(program, folder)
     assert result.code == 1 and result.failed.keys() == fault.fails.keys(), f"{fault.name}: {result}"
@@ -25,25 +35,23 @@ def check_fault(program: pathlib.Path, scratch: pathlib.Path, fault: Fault, soun
     if fault.case == CASE and SET_UP not in fault.fails:
         others = [name for name in sound.passed if name not in fault.fails]
         assert result.passed == others, f"{fault.name}: not all other checks have run: {result}"
-    print(f"{fault.name} fails only: {', '.join(fault.fails)}")
 
 
-def check_absent_names(program: pathlib.Path, scratch: pathlib.Path, sound: Result) -> None:
+def test_names_under_absent_may_be_missing(program, sound):
     """Each name under `absent` excuses that name, and no other."""
-    folder = copy(CASE, scratch)
+    folder = copy(CASE, program)
     path = folder / "case.toml"
     unexcused, *others = VACUOUS
     path.write_bytes(f"absent = {json.dumps(others)}\n".encode() + ADD_VACUOUS(path.read_bytes()))
     result = check(program, folder)
     assert list(result.failed) == [unexcused] and {*result.passed} == {*sound.passed, *others}, f"with `absent`: {result}"
-    print("names under `absent` may be missing")
 
 
-def check_no_case_is_passed_over(program: pathlib.Path, scratch: pathlib.Path) -> None:
+def test_no_case_is_passed_over(program):
     """Beside a case that passes lies one that fails. It has to run, or its file has to be refused."""
 
     def beside_a_sound_case(file: str) -> subprocess.CompletedProcess[str]:
-        folder = pathlib.Path(tempfile.mkdtemp(dir=scratch))
+        folder = pathlib.Path(tempfile.mkdtemp(dir=program.folder))
         for name, path, expected in (("the sound one", folder / "a/case.toml", 1), ("the other one", folder / file, 2)):
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(SMALL_CASE.format(name=name, expected=expected))
@@ -59,17 +67,15 @@ def check_no_case_is_passed_over(program: pathlib.Path, scratch: pathlib.Path) -
         assert done.returncode == 2 and file in done.stderr, f"{file} is not refused: {done}"
     done = beside_a_sound_case(".git/case.toml")
     assert done.returncode == 0, f"a hidden folder is searched: {done}"
-    print("cases in deeper folders run, and files with near names are refused")
 
 
-def check_windows_text(program: pathlib.Path, scratch: pathlib.Path, sound: Result) -> None:
-    folder = copy(CASE, scratch)
+def test_a_bom_and_crlf_change_nothing(program, sound):
+    folder = copy(CASE, program)
     for path in folder.rglob("*"):
         if path.suffix in (".toml", ".cypher", ".csv"):
             path.write_bytes(codecs.BOM_UTF8 + b"".join(line + b"\r\n" for line in path.read_bytes().splitlines()))
     result = check(program, folder)
     assert result == sound, f"with BOM and CRLF: {result}"
-    print("a case with BOM and CRLF gives the same result")
 
 
 def without_network() -> list[str] | None:
@@ -81,30 +87,11 @@ def without_network() -> list[str] | None:
     return None
 
 
-def check_offline(program: pathlib.Path, scratch: pathlib.Path, sound: Result) -> None:
+def test_a_case_and_an_adapter_pass_without_a_network(program, sound):
     wrapper = without_network()
     if wrapper is None:
-        skip("gauntlet-offline", "`unshare -n` is missing or not allowed.", "Run as root on Linux, or allow user namespaces.")
-        return
-    result = check(program, copy(CASE, scratch), wrapper)
+        skip("`unshare -n` is missing or not allowed.", "Run as root on Linux, or allow user namespaces.")
+    result = check(program, copy(CASE, program), wrapper)
     assert result == sound, f"without a network: {result}"
-    result = check(program, copy("adapters/ror", scratch), wrapper)
+    result = check(program, copy("adapters/ror", program), wrapper)
     assert result.code == 0 and result.passed, f"an adapter without a network: {result}"
-    print("a case and an adapter pass without a network")
-
-
-def main(program: pathlib.Path, scratch: pathlib.Path) -> None:
-    sound = check(program, copy(CASE, scratch))
-    assert sound.code == 0 and sound.passed and not sound.failed, f"the case fails without a fault: {sound}"
-    for fault in FAULTS:
-        check_fault(program, scratch, fault, sound)
-    check_absent_names(program, scratch, sound)
-    check_no_case_is_passed_over(program, scratch)
-    check_windows_text(program, scratch, sound)
-    check_offline(program, scratch, sound)
-
-
-if len(sys.argv) != 2:
-    sys.exit("usage: python -m tests.gauntlet PROGRAM")
-with tempfile.TemporaryDirectory() as temporary:
-    main(pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(temporary))
