@@ -178,8 +178,7 @@ privacy: test-programs #> Compare the noise of private queries with SciPy, and t
 
 .PHONY: custody
 custody: test-programs #> Open escrow with other libraries, and search all files and keys for an erased value
-	PYTHONPATH=examples/escrow REQUIREMENTS=tests/custody/requirements.txt scripts/python.sh --or-skip custody \
-		-m tests.custody $(TARGET)/debug/retrograph
+	$(call pytest,tests/custody)
 
 .PHONY: gds
 gds: test-programs #> Compare gds.* through its Python client with NetworkX, and read files over HTTPS
@@ -208,13 +207,11 @@ governance: test-programs #> Mend drift by pull requests on Gitea, send reports 
 
 .PHONY: formats
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
-	REQUIREMENTS=tests/formats/requirements.txt scripts/python.sh --or-skip formats \
-		-m tests.formats $(TARGET)/debug/retrograph
+	$(call pytest,tests/formats)
 
 .PHONY: copilot
 copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), materialised views of the films, and the MCP tools with the official SDK
-	REQUIREMENTS=tests/copilot/requirements.txt scripts/python.sh --or-skip copilot \
-		-m tests.copilot $(TARGET)/debug/retrograph --every $(EVERY)
+	$(call pytest,tests/copilot --every=$(EVERY))
 
 .PHONY: python-package
 python-package: test-programs #> Build the Python wheel, and run its tests and the notebook in an empty environment

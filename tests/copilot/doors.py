@@ -1,4 +1,4 @@
-"""The ways to reach the program: the addresses of a server, and `retrograph mcp` over each transport."""
+"""The ways to reach `retrograph mcp`, over each transport."""
 import contextlib
 import dataclasses
 import json
@@ -12,18 +12,10 @@ import httpx2
 from mcp import Client, StdioServerParameters
 from mcp.client.streamable_http import streamable_http_client
 
-from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness.processes import SECONDS_MAX, Process
 from tests.harness.program import ENVIRONMENT, Program, Row
 
 TOKEN_FILE = "mcp.token"
-
-
-def address(program: Program, scheme: str) -> str:
-    """The host and port at which the running server speaks this protocol."""
-    log = program.folder / f"{program.data}.log"
-    pattern = re.compile(rf"listening on {scheme}://(\S+)\s")
-    wait_for(f"the {scheme} address", lambda: bool(pattern.search(log.read_text())))
-    return str(pattern.findall(log.read_text())[0])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,22 +43,11 @@ class Session:
 
 @contextlib.contextmanager
 def listening(program: Program, arguments: list[str]) -> Iterator[str]:
-    """Runs `retrograph mcp` over HTTP, and gives its URL."""
-    command = [str(program.path), "mcp", *arguments, "--http", "127.0.0.1:0", "--token-file", TOKEN_FILE]
-    printed = program.folder / "mcp.out"
-    with (
-        printed.open("w") as output,
-        subprocess.Popen(command, cwd=program.folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=output) as process,
-    ):
-        try:
-            wait_for("the URL", lambda: "/mcp" in printed.read_text() or process.poll() is not None)
-            url = re.search(r"http://127\.0\.0\.1:\d+/mcp", printed.read_text())
-            assert url, f"retrograph mcp printed no URL: {printed.read_text()}"
-            yield url[0]
-            process.terminate()
-            process.wait(SECONDS_MAX)
-        finally:
-            process.kill()
+    """Runs `retrograph mcp` over HTTP, and gives the URL that it prints to standard output."""
+    command = [program.path, "mcp", *arguments, "--http", "127.0.0.1:0", "--token-file", TOKEN_FILE]
+    with Process(command, program.folder / "mcp.log", cwd=program.folder, stderr=None) as process:
+        yield process.await_output(r"http://127\.0\.0\.1:\d+/mcp")
+        process.stop()
 
 
 @dataclasses.dataclass(frozen=True)

@@ -1,4 +1,9 @@
-"""Times loading the same nodes and relationships from Parquet and from CSV."""
+"""Times loading the same nodes and relationships from Parquet and from CSV.
+
+    REQUIREMENTS=tests/requirements.txt scripts/python.sh -m tests.formats.measure target/release/retrograph
+"""
+import argparse
+import pathlib
 import shutil
 import statistics
 import subprocess
@@ -8,7 +13,7 @@ import pyarrow as pa
 import pyarrow.csv
 import pyarrow.parquet as pq
 
-from tests.harness.program import ENVIRONMENT, Program
+from tests.harness.program import ENVIRONMENT, Program, workplace
 
 from .people import together
 
@@ -63,3 +68,15 @@ def compare(program: Program, count: int, runs: int) -> None:
     for form, seconds in times.items():
         print(f"{form:8} {statistics.median(seconds):7.2f} s  ({min(seconds):.2f} to {max(seconds):.2f})")
     print(f"Parquet takes {statistics.median(times['parquet']) / statistics.median(times['csv']):.2f} times as long as CSV")
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("program", type=pathlib.Path, help="the retrograph command")
+    parser.add_argument("--nodes", type=int, default=1_000_000, metavar="N", help="measure N nodes and 2N relationships")
+    parser.add_argument("--runs", type=int, default=3, metavar="N", help="measure each format N times (default: 3)")
+    options = parser.parse_args()
+    if min(options.nodes, options.runs) < 1:
+        parser.error("--nodes and --runs must be at least 1")
+    with workplace(options.program) as opened:
+        compare(opened, options.nodes, options.runs)

@@ -21,7 +21,7 @@ def workbook(**sheets: Sequence[Sequence[Any]]) -> Any:
     return book
 
 
-def check_types_in_both_date_systems(importer: Importer) -> None:
+def test_types_in_both_date_systems(importer: Importer) -> None:
     row = {
         "id": 1,
         "text": " 007 ",
@@ -45,7 +45,7 @@ def check_types_in_both_date_systems(importer: Importer) -> None:
     graph.equals(it for name in books for it in nodes(name, [row | {"term": {"$duration": "PT36H"}}]))
 
 
-def check_title_lines_and_margins(importer: Importer) -> None:
+def test_title_lines_and_margins(importer: Importer) -> None:
     header, *rows = ([None, *row] for row in table(PEOPLE))
     book = workbook(People=[["Staff of 2024"], [], ["Printed on", datetime.date(2024, 1, 1)], header, rows[0], [], *rows[1:]])
     book["People"].merge_cells("A1:C1")
@@ -55,7 +55,7 @@ def check_title_lines_and_margins(importer: Importer) -> None:
     importer.refuses("Staff of 2024.*--skip-lines", f"xlsx p.xlsx {AS_PEOPLE}")
 
 
-def check_several_sheets(importer: Importer) -> None:
+def test_several_sheets(importer: Importer) -> None:
     book = workbook(Notes=[["Read me"]], People=table(PEOPLE), Knows=table(KNOWS))
     book.save(importer.folder / "b.xlsx")
     importer.load(f"xlsx {together('b.xlsx!People', 'b.xlsx!Knows')}").equals(expected())
@@ -68,13 +68,13 @@ def check_several_sheets(importer: Importer) -> None:
     importer.load(f"xlsx b.xlsx {AS_PEOPLE}").equals(expected(knows=[]))
 
 
-def check_sheets_of_nodes_are_imported_one_after_the_other(importer: Importer) -> None:
+def test_sheets_of_nodes_are_imported_one_after_the_other(importer: Importer) -> None:
     workbook(Cats=[["name"], ["Tom"]], Dogs=[["name"], ["Rex"], ["Bo"]]).save(importer.folder / "b.xlsx")
     graph = importer.load("xlsx b.xlsx --sheet Cats --label Cat", "xlsx b.xlsx --sheet Dogs --label Dog")
     graph.equals(nodes("Cat", [{"name": "Tom"}]) + nodes("Dog", [{"name": "Rex"}, {"name": "Bo"}]))
 
 
-def check_error_cells_are_rejects(importer: Importer) -> None:
+def test_error_cells_are_rejects(importer: Importer) -> None:
     rows: list[list[Any]] = [["Title"], ["id", "share"], [1, 0.5], [], [2, "#DIV/0!"], [3, "#N/A"], [4, 0.25, "stray"]]
     workbook(Data=rows).save(importer.folder / "e.xlsx")
     command = f"xlsx e.xlsx {AS_PEOPLE} --skip-lines 1"
@@ -86,7 +86,7 @@ def check_error_cells_are_rejects(importer: Importer) -> None:
     importer.load(f"{command} --column share:IGNORE --rejects-max 1").equals(nodes("Person", ({"id": n} for n in (1, 2, 3))))
 
 
-def check_a_column_has_one_type(importer: Importer) -> None:
+def test_a_column_has_one_type(importer: Importer) -> None:
     day, moment = datetime.date(2024, 2, 29), datetime.datetime(2024, 3, 1, 8)
     typed: list[list[Any]] = [["amount", "code", "zip", "at"], [1500, 7, 10115, day], ["2500", "n/a", "01067", moment]]
     workbook(Data=typed).save(importer.folder / "t.xlsx")
@@ -97,7 +97,7 @@ def check_a_column_has_one_type(importer: Importer) -> None:
     importer.load("xlsx t.xlsx --label T").equals(nodes("T", rows))
 
 
-def check_cells_are_read_as_they_are_shown(importer: Importer) -> None:
+def test_cells_are_read_as_they_are_shown(importer: Importer) -> None:
     book = workbook(Data=[["Name:", "owner", "agent", "number"], ["a", "Alder", "Ash", 123456], ["b"], ["c", "Birch", None, 7]])
     sheet = book["Data"]
     sheet.merge_cells("B2:B3")
@@ -112,21 +112,21 @@ def check_cells_are_read_as_they_are_shown(importer: Importer) -> None:
     importer.load("xlsx s.xlsx --label T").equals(nodes("T", rows))
 
 
-def check_a_formula_without_a_value_is_a_reject(importer: Importer) -> None:
+def test_a_formula_without_a_value_is_a_reject(importer: Importer) -> None:
     workbook(Data=[["id", "price", "double"], [1, 5, "=B2*2"], [2, 6, 12]]).save(importer.folder / "f.xlsx")
     graph, (formula,) = importer.load_with_rejects(f"xlsx f.xlsx {AS_PEOPLE}")
     graph.equals(nodes("Person", [{"id": 2, "price": 6, "double": 12}]))
     formula.is_at("f.xlsx", 2, "formula has no saved value")
 
 
-def check_data_does_not_become_the_header(importer: Importer) -> None:
+def test_data_does_not_become_the_header(importer: Importer) -> None:
     workbook(Data=[["#REF!"], ["a", 1], ["b", 2]]).save(importer.folder / "e.xlsx")
     importer.refuses("row 1.*#REF!", "xlsx e.xlsx --label T")
     workbook(Data=[[36, "ALDER AIR"], [173, "BIRCH CO"]]).save(importer.folder / "h.xlsx")
     importer.refuses("36.*no header", "xlsx h.xlsx --label T")
 
 
-def check_wrong_files(importer: Importer) -> None:
+def test_wrong_files(importer: Importer) -> None:
     workbook(People=table(PEOPLE)).save(importer.folder / "p.xlsx")
     whole = (importer.folder / "p.xlsx").read_bytes()
     older_format = bytes.fromhex("d0cf11e0a1b11ae1") + bytes(1_024)

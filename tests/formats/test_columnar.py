@@ -65,7 +65,7 @@ def write(importer: Importer, name: str, rows: list[dict[str, Any]], **options: 
     pq.write_table(pa.Table.from_pylist(rows), importer.folder / name, **options)
 
 
-def check_each_compression(importer: Importer) -> None:
+def test_each_compression(importer: Importer) -> None:
     """All files go into one graph, each with its own label."""
     codecs, rows = ["none", "snappy", "gzip", "brotli", "lz4", "zstd"], [{"n": n, "text": f"row {n % 7}"} for n in range(200)]
     for codec in codecs:
@@ -74,7 +74,7 @@ def check_each_compression(importer: Importer) -> None:
     graph.equals(it for codec in codecs for it in nodes(codec, rows))
 
 
-def check_types_and_nulls(importer: Importer) -> None:
+def test_types_and_nulls(importer: Importer) -> None:
     layouts: dict[str, dict[str, Any]] = {
         "Default": {},
         "Second": {"data_page_version": "2.0", "use_dictionary": False, "store_decimal_as_integer": True},
@@ -88,7 +88,7 @@ def check_types_and_nulls(importer: Importer) -> None:
     graph.equals(it for label in layouts for it in nodes(label, [first, {}, last]))
 
 
-def check_a_column_of_decimals_has_one_type(importer: Importer) -> None:
+def test_a_column_of_decimals_has_one_type(importer: Importer) -> None:
     """The value that no float holds is in the last row group."""
     amounts = [Decimal("1500.5"), Decimal(2000), Decimal("2500.123456789012345678")]
     columns = {
@@ -106,20 +106,20 @@ def check_a_column_of_decimals_has_one_type(importer: Importer) -> None:
     assert [Decimal(it["amount"]) for it in texts] == amounts, texts
 
 
-def check_lists_with_nulls_become_json(importer: Importer) -> None:
+def test_lists_with_nulls_become_json(importer: Importer) -> None:
     owners = [{"name": "X", "pct": 50}, {"name": "Y", "pct": None}]
     write(importer, "p.parquet", [{"id": 1, "owners": owners, "tags": ["a", None]}])
     row = {"id": 1, "owners_name": ["X", "Y"], "owners_pct": "[50,null]", "tags": '["a",null]'}
     importer.load(f"parquet p.parquet {AS_PEOPLE}").equals(nodes("Person", [row]))
 
 
-def check_partitions_become_columns(importer: Importer) -> None:
+def test_partitions_become_columns(importer: Importer) -> None:
     rows: list[dict[str, Any]] = [{"id": 1, "country": "NO"}, {"id": 2, "country": "São Tomé"}, {"id": 3, "country": None}]
     pq.write_to_dataset(pa.Table.from_pylist(rows), importer.folder / "set", ["country"], basename_template="{i}.parquet")
     importer.load("parquet --nodes 'P=set/*/*.parquet'").equals(nodes("P", rows))
 
 
-def check_rows_that_share_a_long_text_load_in_bounded_memory(importer: Importer) -> None:
+def test_rows_that_share_a_long_text_load_in_bounded_memory(importer: Importer) -> None:
     """All rows but the first repeat an id, so that the texts pass through the reader and are not stored."""
     peaks = []
     for count in (1, 600):
@@ -132,7 +132,7 @@ def check_rows_that_share_a_long_text_load_in_bounded_memory(importer: Importer)
     assert peaks[1] < peaks[0] + 200 * MEBIBYTE, peaks
 
 
-def check_values_that_expand_too_far_are_rejects(importer: Importer) -> None:
+def test_values_that_expand_too_far_are_rejects(importer: Importer) -> None:
     """Each is in a row group of its own, between two ordinary rows."""
     items = 40_000_000
     write(importer, "small.parquet", PEOPLE)
@@ -148,12 +148,12 @@ def check_values_that_expand_too_far_are_rejects(importer: Importer) -> None:
         reject.is_at("v.parquet", 2, f"`value`.*{cause}")
 
 
-def check_timestamps_of_spark(importer: Importer) -> None:
+def test_timestamps_of_spark(importer: Importer) -> None:
     write(importer, "t.parquet", [{"at": NOON}, {"at": EARLY}], flavor="spark", use_deprecated_int96_timestamps=True)
     importer.load("parquet t.parquet --label T").equals(nodes("T", ({"at": it.replace(tzinfo=UTC)} for it in (NOON, EARLY))))
 
 
-def check_rows_stay_aligned_across_pages_and_groups(importer: Importer) -> None:
+def test_rows_stay_aligned_across_pages_and_groups(importer: Importer) -> None:
     rows = [
         {"id": n, "odd": n if n % 2 else None, "list": None if n % 5 == 0 else list(range(n, n + n % 4))} for n in range(2_600)
     ]
@@ -161,7 +161,7 @@ def check_rows_stay_aligned_across_pages_and_groups(importer: Importer) -> None:
     importer.load(f"parquet many.parquet {AS_PEOPLE} --batch 1000").equals(nodes("Person", rows))
 
 
-def check_structs_become_columns(importer: Importer) -> None:
+def test_structs_become_columns(importer: Importer) -> None:
     rows: list[dict[str, Any]] = [
         {"id": 1, "home": {"city": "Oslo", "geo": {"lat": 59.9}}, "cars": [{"make": "Saab", "year": 1999}]},
         {"id": 2, "home": None, "cars": []},
@@ -174,20 +174,20 @@ def check_structs_become_columns(importer: Importer) -> None:
     importer.load(f"parquet p.parquet {AS_PEOPLE}").equals(nodes("Person", flat))
 
 
-def check_lists_of_lists_are_refused_unless_ignored(importer: Importer) -> None:
+def test_lists_of_lists_are_refused_unless_ignored(importer: Importer) -> None:
     write(importer, "p.parquet", [{"id": 1, "grid": [[1], [2]]}])
     importer.refuses("grid.*list of lists.*IGNORE", f"parquet p.parquet {AS_PEOPLE}")
     importer.load(f"parquet p.parquet {AS_PEOPLE} --column grid:IGNORE").equals(nodes("Person", [{"id": 1}]))
 
 
-def check_relationships(importer: Importer) -> None:
+def test_relationships(importer: Importer) -> None:
     write(importer, "p.parquet", PEOPLE)
     write(importer, "k.parquet", KNOWS)
     importer.load(f"parquet {together('p.parquet', 'k.parquet')}").equals(expected())
     importer.load(f"parquet p.parquet {AS_PEOPLE}", f"parquet k.parquet {AS_KNOWS}").equals(expected())
 
 
-def check_ends_that_pandas_made_floats_find_integer_ids(importer: Importer) -> None:
+def test_ends_that_pandas_made_floats_find_integer_ids(importer: Importer) -> None:
     people, knows = [{"id": 1}, {"id": 2}], [{"from": 1.0, "to": 2.0}]
     write(importer, "p.parquet", [{**it, "__index_level_0__": 7} for it in people])
     write(importer, "k.parquet", knows)
@@ -195,7 +195,7 @@ def check_ends_that_pandas_made_floats_find_integer_ids(importer: Importer) -> N
     importer.load(f"parquet p.parquet {AS_PEOPLE}", f"parquet k.parquet {AS_KNOWS}").equals(expected(people, knows))
 
 
-def check_at_a_server(importer: Importer) -> None:
+def test_at_a_server(importer: Importer) -> None:
     people = [{**it, "born": NOON.date(), "scores": [1.5, 2.0]} for it in PEOPLE]
     write(importer, "p.parquet", people)
     write(importer, "k.parquet", KNOWS)
@@ -204,7 +204,7 @@ def check_at_a_server(importer: Importer) -> None:
     importer.graph().equals(expected(people))
 
 
-def check_own_export_is_imported_again(importer: Importer) -> None:
+def test_own_export_is_imported_again(importer: Importer) -> None:
     """Properties come back under the names of their columns, which end in the type."""
     importer.program.run("graph create shop")
     (ids,) = importer.program.rows(
@@ -224,7 +224,7 @@ def check_own_export_is_imported_again(importer: Importer) -> None:
     graph.equals([ana, other, alone, knows, relationship(other, "LIKES", {"id": ids["l"]}, other)])
 
 
-def check_rejects_have_their_row(importer: Importer) -> None:
+def test_rejects_have_their_row(importer: Importer) -> None:
     write(importer, "p.parquet", [*PEOPLE, {"id": "a", "name": "again"}, {"id": None, "name": "nobody"}], row_group_size=2)
     write(importer, "k.parquet", [*KNOWS, {"from": "a", "to": "zed", "how": "never"}])
     graph, (repeated, nameless, dangling) = importer.load_with_rejects(f"parquet {together('p.parquet', 'k.parquet')}")
@@ -235,7 +235,7 @@ def check_rejects_have_their_row(importer: Importer) -> None:
     assert nameless.column == 1, nameless
 
 
-def check_wrong_files_and_flags(importer: Importer) -> None:
+def test_wrong_files_and_flags(importer: Importer) -> None:
     write(importer, "p.parquet", PEOPLE)
     write(importer, "k.parquet", KNOWS)
     whole = (importer.folder / "p.parquet").read_bytes()
@@ -249,7 +249,7 @@ def check_wrong_files_and_flags(importer: Importer) -> None:
     importer.refuses("import parquet", f"csv p.parquet {AS_PEOPLE}")
 
 
-def check_damage_gives_no_panic(importer: Importer) -> None:
+def test_damage_gives_no_panic(importer: Importer) -> None:
     """Without checksums, some damage cannot be noticed, so an import may also succeed."""
     rows = [{"id": n, "name": f"name {n % 9}", "list": [n] * (n % 3)} for n in range(100)]
     write(importer, "p.parquet", rows, compression="none", store_schema=False)
@@ -262,7 +262,7 @@ def check_damage_gives_no_panic(importer: Importer) -> None:
         assert done.returncode == 0 or (done.returncode in (1, 4) and "bad.parquet" in done.stderr), (at, done)
 
 
-def check_a_page_with_a_wrong_checksum_is_refused(importer: Importer) -> None:
+def test_a_page_with_a_wrong_checksum_is_refused(importer: Importer) -> None:
     write(importer, "p.parquet", [{"name": "Annabel"}], compression="none", write_page_checksum=True, write_statistics=False)
     importer.write("bad.parquet", (importer.folder / "p.parquet").read_bytes().replace(b"Annabel", b"Annabex"))
     importer.refuses(r"bad\.parquet.*(?i:checksum|damaged)", "parquet bad.parquet --label P")

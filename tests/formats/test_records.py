@@ -14,7 +14,7 @@ def as_lines(rows: Iterable[Properties]) -> str:
     return "".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows)
 
 
-def check_lines_and_lists(importer: Importer) -> None:
+def test_lines_and_lists(importer: Importer) -> None:
     layouts: dict[str, str | bytes] = {
         "Lines": as_lines(PEOPLE),
         "Windows": "\ufeff" + as_lines(PEOPLE).replace("\n", "\r\n"),
@@ -29,19 +29,19 @@ def check_lines_and_lists(importer: Importer) -> None:
     graph.equals(it for label in layouts for it in nodes(label, PEOPLE))
 
 
-def check_records_are_recognised_without_flags(importer: Importer) -> None:
+def test_records_are_recognised_without_flags(importer: Importer) -> None:
     importer.write("p.jsonl", as_lines(PEOPLE))
     importer.load("jsonl p.jsonl").equals(nodes("", PEOPLE))
 
 
-def check_relationships(importer: Importer) -> None:
+def test_relationships(importer: Importer) -> None:
     importer.write("p.jsonl", as_lines(PEOPLE))
     importer.write("k.json", json.dumps(KNOWS))
     importer.load(f"jsonl {together('p.jsonl', 'k.json')}").equals(expected())
     importer.load(f"jsonl p.jsonl {AS_PEOPLE}", f"jsonl k.json {AS_KNOWS}").equals(expected())
 
 
-def check_standard_input(importer: Importer) -> None:
+def test_standard_input(importer: Importer) -> None:
     importer.load(f"jsonl - {AS_PEOPLE}", text=json.dumps(PEOPLE)).equals(expected(knows=[]))
     importer.load(f"jsonl - {AS_PEOPLE}", text=as_lines(PEOPLE)).equals(expected(knows=[]))
     done = importer.attempt(f"jsonl - {AS_KNOWS}", as_lines(KNOWS))
@@ -49,7 +49,7 @@ def check_standard_input(importer: Importer) -> None:
     importer.graph().equals(expected())
 
 
-def check_values_stay_exact(importer: Importer) -> None:
+def test_values_stay_exact(importer: Importer) -> None:
     plain = {"id": 2**53 + 1, "whole": 2.0, "sum": 0.1 + 0.2, "no": False, "empty": "", "zip": "007", "tags": ["a;b"], "none": []}
     nested = {"id": 2, "huge": 2**70, "home": {"city": "Oslo", "geo": {"lat": 59.9}}, "cars": [{"make": "Saab"}]}
     importer.write("p.jsonl", as_lines([plain, nested]) + '{"id": 3, "exact": 12345678901234567890.0123456789}\n')
@@ -61,13 +61,13 @@ def check_values_stay_exact(importer: Importer) -> None:
     importer.load(f"jsonl p.jsonl {AS_PEOPLE}").equals(nodes("Person", rows))
 
 
-def check_names_of_fields_may_have_any_characters(importer: Importer) -> None:
+def test_names_of_fields_may_have_any_characters(importer: Importer) -> None:
     rows = [{"id": 1, "dc:title": "Dune", "@type": "Book", "price (EUR)": 9.5, "dc:date": "about 1965"}]
     importer.write("p.jsonl", as_lines(rows))
     importer.load("jsonl p.jsonl --label Book --id-column id").equals(nodes("Book", rows))
 
 
-def check_wrapped_records_need_their_path(importer: Importer) -> None:
+def test_wrapped_records_need_their_path(importer: Importer) -> None:
     rows = [{"id": "a"}, {"id": "b"}]
     wrappers: list[tuple[Any, str, list[dict[str, str]]]] = [
         ({"total": 2, "results": rows}, "results", rows),
@@ -83,7 +83,7 @@ def check_wrapped_records_need_their_path(importer: Importer) -> None:
     importer.refuses("no records at `rows`", "jsonl w.json --label T --records rows")
 
 
-def check_rejects_have_their_line(importer: Importer) -> None:
+def test_rejects_have_their_line(importer: Importer) -> None:
     text = '{"id": 1}\n\n{"id": 2,\n[3]\n{"name": "nobody"}\n{"id": 1}\n{"id": 4}\n'
     importer.write("p.jsonl", text)
     graph, (broken, listed, nameless, repeated) = importer.load_with_rejects(f"jsonl p.jsonl {AS_PEOPLE}")
@@ -95,20 +95,20 @@ def check_rejects_have_their_line(importer: Importer) -> None:
     assert broken.text == '{"id": 2,', broken
 
 
-def check_a_reject_in_a_list_has_the_line_where_it_begins(importer: Importer) -> None:
+def test_a_reject_in_a_list_has_the_line_where_it_begins(importer: Importer) -> None:
     importer.write("p.json", '[\n  {"id": 1},\n  {"id": x,\n   "name": "Ben"\n  }\n]\n')
     graph, (broken,) = importer.load_with_rejects(f"jsonl p.json {AS_PEOPLE}")
     graph.equals(nodes("Person", [{"id": 1}]))
     broken.is_at("p.json", 3, "not JSON")
 
 
-def check_rejects_of_standard_input_name_it(importer: Importer) -> None:
+def test_rejects_of_standard_input_name_it(importer: Importer) -> None:
     graph, (broken,) = importer.load_with_rejects(f"jsonl - {AS_PEOPLE}", text='{"id": 1}\nx\n')
     graph.equals(nodes("Person", [{"id": 1}]))
     assert broken.file.endswith("standard-input") and broken.line == 2 and "not JSON" in broken.reason, broken
 
 
-def check_wrong_files(importer: Importer) -> None:
+def test_wrong_files(importer: Importer) -> None:
     whole = json.dumps(PEOPLE, indent=2)
     for content, cause in [
         (whole[: len(whole) // 2], r"line \d+.*ends"),

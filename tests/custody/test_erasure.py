@@ -305,7 +305,7 @@ def check_restores(program: Program, backup: str) -> None:
         directory.run("verify --store")
 
 
-def check(program: Program) -> None:
+def test_nothing_that_is_left_gives_an_erased_value(program):
     for command in ("backup key backup.key", "escrow keygen ana.key", "escrow keygen ben.key"):
         program.run(command)
     repository = program.url("repository")
@@ -334,12 +334,10 @@ def check(program: Program) -> None:
             check_readable(before, before.keyrings, subject, QUOTED)
         stored = {receipt for place in (DATA, COLD) for receipt in before.opened(place, before.keyrings).openings}
         assert listed and listed <= stored, f"the search decrypts only {len(listed & stored)} of {len(listed)} openings"
-        print("erasure: before it, the keyring decrypts the canary in every place, and no place has it in plain")
 
         erase(program, before_deletion)
         # What `final` promises must hold at once, without a restart.
         check_erased(program, Remains(program), before)
-        print("erasure: it is final, and its record verifies")
 
         check_reads(program, GRAPH)
         check_reads(program, FORK, literal="fork")
@@ -351,6 +349,4 @@ def check(program: Program) -> None:
     after = Remains(program)
     check_plain_search(after, {rocks.LZ4, rocks.ZSTANDARD})
     check_erased(program, after, before)
-    print("erasure: no key that is left decrypts a value or an opening of the canary, and the control stays readable")
     check_restores(program, backup)
-    print("erasure: restored backups have null for the canary, pass `verify --store`, and replay its receipts as erased")

@@ -21,7 +21,7 @@ def apoc_elements(born: object, since: object) -> list[str]:
     return [actor, movie, node("", {"name": "unlabelled"}), acted, relationship(movie, "CITES", {}, movie)]
 
 
-def check_flags_name_the_columns(importer: Importer) -> None:
+def test_flags_name_the_columns(importer: Importer) -> None:
     importer.write("p.csv", as_csv(table(PEOPLE)))
     importer.write("k.csv", as_csv(table(KNOWS)))
     importer.load(f"csv {together('p.csv', 'k.csv')}").equals(expected())
@@ -29,7 +29,7 @@ def check_flags_name_the_columns(importer: Importer) -> None:
     importer.refuses("key.*id, name", "csv p.csv --id-column key")
 
 
-def check_title_lines(importer: Importer) -> None:
+def test_title_lines(importer: Importer) -> None:
     importer.write("p.csv", 'Staff, 12" records\r\n\r\n' + as_csv(table([*PEOPLE, PEOPLE[0]]), delimiter=";"))
     graph, (repeated,) = importer.load_with_rejects(f"csv p.csv {AS_PEOPLE} --skip-lines 2")
     graph.equals(expected(knows=[]))
@@ -37,7 +37,7 @@ def check_title_lines(importer: Importer) -> None:
     importer.refuses("--skip-lines", f"csv p.csv {AS_PEOPLE} --skip-lines 100")
 
 
-def check_a_row_does_not_become_the_header(importer: Importer) -> None:
+def test_a_row_does_not_become_the_header(importer: Importer) -> None:
     for first in ('36,"ALDER AIR","CUBA"', '"Goroka",-6.081689834590001,"PG"', '36,"ALDER AIR",-0- ,-0- '):
         importer.write("t.csv", f"{first}\n{first}\n")
         importer.refuses("no header.*file of its own", "csv t.csv --label P")
@@ -49,7 +49,7 @@ def check_a_row_does_not_become_the_header(importer: Importer) -> None:
     importer.load("csv y.csv --label P").equals(nodes("P", [{"country": "NO", "2023": "a", "2024": "b"}]))
 
 
-def check_layout_of_apoc(importer: Importer) -> None:
+def test_layout_of_apoc(importer: Importer) -> None:
     for quoting in (csv.QUOTE_ALL, csv.QUOTE_MINIMAL):
         importer.write("all.csv", as_csv(APOC, quoting=quoting))
         importer.load("csv all.csv").equals(apoc_elements("1964", "1999"))
@@ -59,7 +59,7 @@ def check_layout_of_apoc(importer: Importer) -> None:
     importer.load("csv typed.csv").equals(apoc_elements(1964, 1999))
 
 
-def check_rejects_of_apoc_are_listed_once(importer: Importer) -> None:
+def test_rejects_of_apoc_are_listed_once(importer: Importer) -> None:
     importer.write("all.csv", as_csv([*APOC, ["9", ":Short"], ["", "", "", "", "0", "77", "KNOWS", "", ""]]))
     graph, (short, dangling) = importer.load_with_rejects("csv all.csv")
     graph.equals(apoc_elements("1964", "1999"))
@@ -67,7 +67,7 @@ def check_rejects_of_apoc_are_listed_once(importer: Importer) -> None:
     dangling.is_at("all.csv", 9, "77")
 
 
-def check_flags_of_neo4j_admin_for_fields(importer: Importer) -> None:
+def test_flags_of_neo4j_admin_for_fields(importer: Importer) -> None:
     text = 'id:ID|name|note|tags:string[]\n007|"say \\"hé\\"\nagain"|""|a,b|extra\n8|  Ben  |x|\n'
     importer.write("p.csv", text.encode("cp1252"))
     flags = (
@@ -84,7 +84,7 @@ def check_flags_of_neo4j_admin_for_fields(importer: Importer) -> None:
     graph.equals(nodes("Person", [{"id": "007", "name": "  Ben  ", "note": ""}]))
 
 
-def check_flags_of_neo4j_admin_for_bad_rows(importer: Importer) -> None:
+def test_flags_of_neo4j_admin_for_bad_rows(importer: Importer) -> None:
     importer.write("p.csv", "id:ID\na\nb\na\n")
     importer.write("k.csv", ":START_ID,:END_ID\na,b\na,zed\n")
     command = "csv --nodes=Person=p.csv --relationships=KNOWS=k.csv --skip-duplicate-nodes=true --skip-bad-relationships"

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Mapping
 from .graph import nodes
 from .importer import MEBIBYTE, Importer, expect_refusal
 from .people import AS_PEOPLE, KNOWS, PEOPLE, as_csv, expected, table, together
-from .records import as_lines
-from .workbooks import workbook
+from .test_records import as_lines
+from .test_workbooks import workbook
 
 # Twice the 64 MiB to which any archive may expand.
 EXPANDED_MEBIBYTES = 128
@@ -59,7 +59,7 @@ def refuses_in_bounded_memory(importer: Importer, form: str, small: str, large: 
         understate(importer.folder / large, member)
 
 
-def check_the_only_table_is_found(importer: Importer) -> None:
+def test_the_only_table_is_found(importer: Importer) -> None:
     members = {"data/people.csv": PEOPLE_CSV, "README.txt": b"Our staff", "__MACOSX/data/._people.csv": b"\0\5"}
     for method in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
         pack(importer.folder / "p.zip", members, method)
@@ -68,7 +68,7 @@ def check_the_only_table_is_found(importer: Importer) -> None:
     importer.load(f"jsonl j.zip {AS_PEOPLE}").equals(expected(knows=[]))
 
 
-def check_zip64(importer: Importer) -> None:
+def test_zip64(importer: Importer) -> None:
     with (
         zipfile.ZipFile(importer.folder / "p.zip", "w", zipfile.ZIP_DEFLATED) as archive,
         archive.open("people.csv", "w", force_zip64=True) as member,
@@ -77,7 +77,7 @@ def check_zip64(importer: Importer) -> None:
     importer.load(f"csv p.zip {AS_PEOPLE}").equals(expected(knows=[]))
 
 
-def check_members_are_named(importer: Importer) -> None:
+def test_members_are_named(importer: Importer) -> None:
     knows = as_csv(table([*KNOWS, {"from": "a", "to": "zed", "how": "never"}])).encode()
     pack(importer.folder / "b.zip", {"people.csv": PEOPLE_CSV, "more/knows.csv": knows})
     graph, (dangling,) = importer.load_with_rejects(f"csv {together('b.zip!people.csv', 'b.zip!more/knows.csv')}")
@@ -87,7 +87,7 @@ def check_members_are_named(importer: Importer) -> None:
         importer.refuses("people.csv, more/knows.csv", f"csv {name} {AS_PEOPLE}")
 
 
-def check_wrong_archives(importer: Importer) -> None:
+def test_wrong_archives(importer: Importer) -> None:
     path, command = importer.folder / "bad.zip", f"csv bad.zip {AS_PEOPLE}"
     pack(path, {"people.csv": PEOPLE_CSV}, zipfile.ZIP_STORED)
     whole = path.read_bytes()
@@ -103,13 +103,13 @@ def check_wrong_archives(importer: Importer) -> None:
     importer.refuses(r"bad\.zip.*no xlsx workbook", f"xlsx bad.zip {AS_PEOPLE}")
 
 
-def check_an_archive_that_expands_too_far_is_refused(importer: Importer) -> None:
+def test_an_archive_that_expands_too_far_is_refused(importer: Importer) -> None:
     pack(importer.folder / "small.zip", {"people.csv": PEOPLE_CSV})
     pack(importer.folder / "large.zip", {"people.csv": expanding(b"id,name\n", b"a," + b"x" * 1_021 + b"\n")})
     refuses_in_bounded_memory(importer, "csv", "small.zip", "large.zip", "people.csv")
 
 
-def check_gzip_that_expands_too_far_is_refused(importer: Importer) -> None:
+def test_gzip_that_expands_too_far_is_refused(importer: Importer) -> None:
     """The files have only blank space after their start, so that no limit on records stops the reader."""
     starts = {"csv": b"id,name\n", "jsonl": b'{"id": 1}\n', "graphml": b"<graphml><graph>", "cypher": b"RETURN 1"}
     for form, start in starts.items():
@@ -121,7 +121,7 @@ def check_gzip_that_expands_too_far_is_refused(importer: Importer) -> None:
     importer.program.refuses("limit", "query q --file large.cypher.gz")
 
 
-def check_a_cell_with_an_extension_keeps_its_value(importer: Importer) -> None:
+def test_a_cell_with_an_extension_keeps_its_value(importer: Importer) -> None:
     parts = workbook_parts()
     extension = b'<extLst><ext uri="{0}"><x:note xmlns:x="urn:example">n</x:note></ext></extLst>'
     sheet = parts[SHEET].replace(b"</c>", extension + b"</c>")
@@ -130,7 +130,7 @@ def check_a_cell_with_an_extension_keeps_its_value(importer: Importer) -> None:
     importer.load(f"xlsx e.xlsx {AS_PEOPLE}").equals(nodes("Person", PEOPLE))
 
 
-def check_a_workbook_that_expands_too_far_is_refused(importer: Importer) -> None:
+def test_a_workbook_that_expands_too_far_is_refused(importer: Importer) -> None:
     parts = workbook_parts()
     pack(importer.folder / "small.xlsx", parts)
     for part, start in [(SHEET, b"<worksheet><sheetData><row><c t='inlineStr'><is><t>"), (STRINGS, b"<sst><si><t>")]:
@@ -138,7 +138,7 @@ def check_a_workbook_that_expands_too_far_is_refused(importer: Importer) -> None
         refuses_in_bounded_memory(importer, "xlsx", "small.xlsx", "large.xlsx", part)
 
 
-def check_what_a_workbook_declares_reserves_no_memory(importer: Importer) -> None:
+def test_what_a_workbook_declares_reserves_no_memory(importer: Importer) -> None:
     """A sheet states its extent, and the shared strings state their number."""
     parts = workbook_parts()
     sheet = parts[SHEET].replace(b'ref="A1:B5"', b'ref="A1:XFD1048576"')

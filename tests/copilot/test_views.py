@@ -4,7 +4,6 @@ A fork of the graph has no views and gets the same writes, so it gives the expec
 asserted. They are measured at the client, and mean something only with a release build.
 """
 import dataclasses
-import pathlib
 import random
 import statistics
 import time
@@ -14,12 +13,10 @@ from typing import Any
 
 import neo4j
 
-from tests.harness.program import Program, Row
+from tests.harness.program import Row
 
-from .doors import address
-from .films import single
+from .test_films import single
 
-FILES = ("nodes.csv", "relationships.csv")
 CHANGES = (1, 10, 100, 1000)
 RUNS = 5
 
@@ -66,7 +63,6 @@ class View:
     def totals(self) -> str:
         """A query whose answer depends on every row of the view."""
         return f"{self.pattern} WITH a, b, count(*) AS n RETURN count(*), sum(n), sum(n * n * (size(a.name) + 3 * size(b.name)))"
-
 
 VIEWS = (
     View("films_alike", "MATCH (a:Movie)-[:HAS_TAG]->()<-[:HAS_TAG]-(b)", "tags", "HAS_TAG", "film", "Jurassic Park"),
@@ -175,15 +171,8 @@ def check_writes(session: neo4j.Session, fork: neo4j.Session, view: View, build_
     assert changed != original, "the largest change altered no answer, so it checks nothing"
 
 
-def check(program: Program, source: pathlib.Path) -> None:
-    files = ["--nodes", str(source / "nodes.csv"), "--relationships", str(source / "relationships.csv")]
-    program.run("import csv --graph films", *files)
-    with (
-        program.serving("--no-auth"),
-        neo4j.GraphDatabase.driver(f"bolt://{address(program, 'bolt')}", telemetry_disabled=True) as driver,
-        driver.session(database="films") as session,
-        driver.session(database="plain") as fork,
-    ):
+def test_views_answer_as_the_graph_does_also_after_writes(driver):
+    with driver.session(database="films") as session, driver.session(database="plain") as fork:
         # Without an index, a query about one node would mostly measure the search for that node.
         for label in ("Movie", "Person"):
             answer(session, f"CREATE INDEX FOR (n:{label}) ON (n.name)")
@@ -196,4 +185,3 @@ def check(program: Program, source: pathlib.Path) -> None:
             check_writes(session, fork, view, build_seconds)
             answer(session, f"DROP MATERIALIZED VIEW {view.name}")
         assert not answer(fork, "SHOW VIEWS"), "the fork has views, so its answers prove nothing"
-    print(f"views: {len(VIEWS)} views answered their queries as the graph does, also after writes")

@@ -9,12 +9,13 @@ import json
 import stat
 
 import httpx2
+import pytest
 from mcp import MCPError
 
 from tests.harness.processes import SECONDS_MAX, wait_for
 from tests.harness.program import Program, Row
 
-from .doors import TOKEN_FILE, Door, Session, address, connected, listening, raw, token
+from .doors import TOKEN_FILE, Door, Session, connected, listening, raw, token
 
 TRANSPORTS = ("stdio", "http")
 READING_TOOLS = {"get-schema", "read-cypher", "find", "ask", "diff", "explain-change", "check-citation"}
@@ -45,6 +46,7 @@ QUESTION = "who directed harbour lights"
 ENDLESS = "UNWIND range(1, 100000) AS a UNWIND range(1, 1000000) AS b WITH a + b AS c WHERE c % 7 = 0 RETURN count(*)"
 PARSE_ERROR = -32700
 
+LOCAL = ["films", "--data", "data"]
 OTHER = "payroll"
 ADMINISTRATION = (
     "CREATE DATABASE stray",
@@ -82,7 +84,8 @@ class Case:
     hidden_citation: str
 
 
-def load(program: Program) -> Case:
+@pytest.fixture
+def case(program):
     program.run("graph create films")
     program.run(f"graph create {OTHER}")
     program.run(f"query {OTHER}", "CREATE (:Salary {amount: 1})")
@@ -269,7 +272,7 @@ async def check_truncated_write(session: Session) -> None:
     await session.call("write-cypher", query="MATCH (n:Bulk) DELETE n")
 
 
-async def check_no_administration(door: Door, statements: tuple[str, ...], place: str) -> None:
+async def check_no_administration(door: Door, statements: tuple[str, ...]) -> None:
     """The command is started by the owner or an administrator, but its tools only read or edit their own graph."""
     program = door.program
     parameters = {"url": program.url("backups")}
@@ -292,7 +295,6 @@ async def check_no_administration(door: Door, statements: tuple[str, ...], place
     assert program.rows("query system", state) == before and not any((program.folder / "backups").iterdir())
     refusal = program.attempt("mcp system")
     assert refusal.returncode == 2 and "not offered to tools" in refusal.stderr, refusal
-    print(f"mcp: no tool administers or sees another graph {place}")
 
 
 async def check_cancellation(door: Door) -> None:
@@ -308,17 +310,17 @@ async def check_cancellation(door: Door) -> None:
         call.cancel()
         await wait_until("the cancelled write to end", 0)
         assert await session.rows("read-cypher", query="MATCH (n:Stray) RETURN n") == []
-    print(f"mcp: a cancelled call ends its statement over {door.transport}")
 
 
-def check_lines(program: Program, arguments: list[str]) -> None:
+@pytest.mark.usefixtures("case")
+def test_a_line_that_is_no_json_gets_an_error_and_a_cancelled_write_leaves_nothing(program):
     """The SDK sends only JSON, and hides when a cancelled call ends, so these lines are written directly."""
 
     def call(number: int, query: str, value: str = "1") -> str:
         request = {"name": "write-cypher", "arguments": {"query": query, "params": {"value": "VALUE"}}}
         return json.dumps({"jsonrpc": "2.0", "id": number, "method": "tools/call", "params": request}).replace('"VALUE"', value)
 
-    with raw(program, [*arguments, "--write", "--timeout", "1h"]) as lines:
+    with raw(program, [*LOCAL, "--write", "--timeout", "1h"]) as lines:
         for line, number in (
             (call(1, "RETURN 1")[:-9].encode(), 1),
             (call(2, "RETURN $value", "[" * 200 + "]" * 200).encode(), 2),
@@ -332,7 +334,6 @@ def check_lines(program: Program, arguments: list[str]) -> None:
         assert lines.ask(call(6, "RETURN 1 AS n").encode())["result"]["structuredContent"]["rows"] == [{"n": 1}]
         lines.send(b'{"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 5}}')
     assert program.rows("query films", "MATCH (n:Stray) RETURN n") == []
-    print("mcp: a line that is no JSON gets an error under its id, and a cancelled write leaves nothing")
 
 
 async def check_door(door: Door, case: Case, *, is_restricted: bool) -> None:
@@ -352,7 +353,6 @@ async def check_door(door: Door, case: Case, *, is_restricted: bool) -> None:
     async with door.open("--write", "--rows", "3", "--bytes", "4096", "--timeout", "2s") as session:
         await check_limits(session)
         await check_truncated_write(session)
-    print(f"mcp: every tool works over {door.transport} {'under a policy' if is_restricted else 'on a data directory'}")
 
 
 async def check_token(program: Program, arguments: list[str]) -> None:
@@ -368,22 +368,20 @@ async def check_token(program: Program, arguments: list[str]) -> None:
                     assert response.status_code == 401, f"{method} with {wrong} gets {response.status_code}"
         async with connected(url, right) as session:
             await check_listing(session, READING_TOOLS)
-    print("mcp: a missing or wrong token is refused")
 
 
-def check(program: Program) -> None:
-    case = load(program)
-    local = ["films", "--data", program.data]
+def test_the_tools_on_a_data_directory(program, case):
     for transport in TRANSPORTS:
-        asyncio.run(check_door(Door(program, transport, local), case, is_restricted=False))
-    asyncio.run(check_token(program, local))
-    asyncio.run(check_no_administration(Door(program, "stdio", local), ADMINISTRATION, "on a data directory"))
-    check_lines(program, local)
-    with program.serving():
-        program.run("query films", POLICY)
-        (program.folder / "ana.credential").write_text("ana:correct horse\n")
-        remote = ["films", "--server", f"http://{address(program, 'grpc')}", "--credential", "ana.credential"]
-        for transport in TRANSPORTS:
-            asyncio.run(check_door(Door(program, transport, remote), case, is_restricted=True))
-            asyncio.run(check_cancellation(Door(program, transport, local)))
-        asyncio.run(check_no_administration(Door(program, "stdio", local), ADMINISTRATION + ADMINISTRATION_OF_USERS, "beside a server"))
+        asyncio.run(check_door(Door(program, transport, LOCAL), case, is_restricted=False))
+    asyncio.run(check_token(program, LOCAL))
+    asyncio.run(check_no_administration(Door(program, "stdio", LOCAL), ADMINISTRATION))
+
+
+def test_the_tools_beside_a_server_and_under_a_policy(program, case, server):
+    program.run("query films", POLICY)
+    (program.folder / "ana.credential").write_text("ana:correct horse\n")
+    remote = ["films", "--server", f"http://{server.address('grpc')}", "--credential", "ana.credential"]
+    for transport in TRANSPORTS:
+        asyncio.run(check_door(Door(program, transport, remote), case, is_restricted=True))
+        asyncio.run(check_cancellation(Door(program, transport, LOCAL)))
+    asyncio.run(check_no_administration(Door(program, "stdio", LOCAL), ADMINISTRATION + ADMINISTRATION_OF_USERS))

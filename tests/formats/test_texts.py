@@ -16,14 +16,14 @@ FILES = {
 }
 
 
-def check_a_byte_order_mark_decides(importer: Importer) -> None:
+def test_a_byte_order_mark_decides(importer: Importer) -> None:
     for form, text in FILES.items():
         for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
             importer.write(f"t.{form}", f"\ufeff{text}".encode(encoding))
             importer.load(f"{form} t.{form} --label T").equals(nodes("T", ROWS))
 
 
-def check_other_encodings_have_to_be_named(importer: Importer) -> None:
+def test_other_encodings_have_to_be_named(importer: Importer) -> None:
     for form, text in FILES.items():
         for encoding in ("windows-1252", "utf-16le"):
             importer.write(f"t.{form}", text.encode(encoding))
@@ -31,7 +31,7 @@ def check_other_encodings_have_to_be_named(importer: Importer) -> None:
             importer.load(f"{form} t.{form} --label T --encoding {encoding}").equals(nodes("T", ROWS))
 
 
-def check_encodings_of_statements(importer: Importer) -> None:
+def test_encodings_of_statements(importer: Importer) -> None:
     program, text = importer.program, "RETURN 'Müller €' AS name;\r\n"
     program.run("graph create g")
     for encoding in ("utf-8-sig", "utf-16"):
@@ -42,7 +42,7 @@ def check_encodings_of_statements(importer: Importer) -> None:
     assert program.rows("query g --file s.cypher --encoding windows-1252") == [{"name": "Müller €"}]
 
 
-def check_a_final_ctrl_z_is_ignored(importer: Importer) -> None:
+def test_a_final_ctrl_z_is_ignored(importer: Importer) -> None:
     for form, text in FILES.items():
         importer.write(f"t.{form}", f"{text}\x1a")
         importer.load(f"{form} t.{form} --label T").equals(nodes("T", ROWS))
@@ -52,7 +52,7 @@ def check_a_final_ctrl_z_is_ignored(importer: Importer) -> None:
     assert importer.program.rows("query g1 --import-dir .", read) == ROWS
 
 
-def check_the_time_limit_ends_load_csv_on_empty_lines(importer: Importer) -> None:
+def test_the_time_limit_ends_load_csv_on_empty_lines(importer: Importer) -> None:
     """Members of gzip can follow each other, so 64 GiB of line feeds are quickly written."""
     importer.write("blank.csv.gz", gzip.compress(b"id\n") + gzip.compress(b"\n" * (16 * MEBIBYTE)) * 4_096)
     importer.program.run("graph create g")
@@ -60,7 +60,7 @@ def check_the_time_limit_ends_load_csv_on_empty_lines(importer: Importer) -> Non
     importer.program.refuses("time limit", "query g --timeout 200ms --import-dir .", read)
 
 
-def check_a_spreadsheet_gets_texts_that_stay_texts(importer: Importer) -> None:
+def test_a_spreadsheet_gets_texts_that_stay_texts(importer: Importer) -> None:
     changed = ["007123", "4111111111111111111", "1e5", "3/4", "1-Mar", "12:30", "TRUE", "=1+1", "+49 30 1234"]
     program = importer.program
     program.run("graph create g")

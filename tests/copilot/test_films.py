@@ -1,6 +1,7 @@
 """Asks the questions of DATA_DIR/film-questions with only its examples declared.
 
 Every row of every answer must have a citation that holds. The scores and times are printed, and not asserted.
+With the option --misses, the questions that were answered or refused wrongly are listed.
 """
 import dataclasses
 import json
@@ -11,11 +12,8 @@ from typing import Any
 
 import neo4j
 
-from tests.harness.program import Program, Row
-
-from .doors import address
-
-FILES = ("nodes.csv", "relationships.csv", "examples.jsonl", "questions.jsonl")
+from tests.harness.program import Row
+from tests.harness.tools import data_set
 
 
 @dataclasses.dataclass(frozen=True)
@@ -134,18 +132,14 @@ def print_miss(outcome: Outcome) -> None:
     print(question["wording"], question["kind"], question["question"], meant, given, detail, sep="\t")
 
 
-def check(program: Program, source: pathlib.Path, *, every: int, lists_misses: bool) -> None:
-    files = ["--nodes", str(source / "nodes.csv"), "--relationships", str(source / "relationships.csv")]
-    program.run("import csv --graph films", *files)
-    with (
-        program.serving("--no-auth"),
-        neo4j.GraphDatabase.driver(f"bolt://{address(program, 'bolt')}", telemetry_disabled=True) as driver,
-        driver.session(database="films") as session,
-    ):
+def test_every_row_of_every_answer_has_a_citation_that_holds(driver, pytestconfig):
+    source, every = data_set("film-questions", ("examples.jsonl", "questions.jsonl")), pytestconfig.option.every
+    assert every >= 1, "--every must be at least 1"
+    with driver.session(database="films") as session:
         declare(session, read_lines(source / "examples.jsonl"))
         outcomes = [ask(session, question) for question in read_lines(source / "questions.jsonl")[::every]]
         for outcome in outcomes:
-            if lists_misses and not outcome.is_right:
+            if pytestconfig.option.misses and not outcome.is_right:
                 print_miss(outcome)
         print_scores(outcomes)
         names = names_by_element(session)

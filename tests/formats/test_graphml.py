@@ -40,14 +40,14 @@ def elements(graph: Any, label: str, type_name: str) -> list[str]:
     return [*ends.values(), *(relationship(ends[a], type_name, data, ends[b]) for a, b, data in graph.edges(data=True))]
 
 
-def check_karate_club(importer: Importer) -> None:
+def test_karate_club(importer: Importer) -> None:
     graph = nx.karate_club_graph()
     for name in ("k.graphml", "k.graphml.gz"):
         nx.write_graphml(graph, importer.folder / name)
         importer.load(f"graphml {name} --label Member --type MEETS").equals(elements(graph, "Member", "MEETS"))
 
 
-def check_types_loops_and_parallel_edges(importer: Importer) -> None:
+def test_types_loops_and_parallel_edges(importer: Importer) -> None:
     graph = nx.MultiDiGraph()
     graph.add_node("Bjørn <&> \"北京\"", big=2**63 - 1, share=0.1 + 0.2, whole=2.0, active=True, note=" two\nlines ")
     graph.add_node("b", big=-1, share=float("inf"), active=False, note="")
@@ -58,27 +58,27 @@ def check_types_loops_and_parallel_edges(importer: Importer) -> None:
         importer.load(f"graphml {name}.graphml --label N").equals(elements(graph, "N", "RELATED"))
 
 
-def check_defaults_of_keys(importer: Importer) -> None:
+def test_defaults_of_keys(importer: Importer) -> None:
     graph = nx.Graph(node_default={"colour": "grey"})
     graph.add_nodes_from([("a", {"colour": "red"}), "b"])
     nx.write_graphml(graph, importer.folder / "d.graphml")
     importer.load("graphml d.graphml --label N").equals(nodes("N", [{"id": "a", "colour": "red"}, {"id": "b", "colour": "grey"}]))
 
 
-def check_layout_of_apoc(importer: Importer) -> None:
+def test_layout_of_apoc(importer: Importer) -> None:
     importer.write("a.graphml", APOC)
     actor, movie = node("Actor:Person", {"born": 1964}), node("Movie", {"name": "<Matrix> & é"})
     importer.load("graphml a.graphml").equals([actor, movie, relationship(actor, "ACTED_IN", {"roles": ["Neo"]}, movie)])
 
 
-def check_captions_of_yed(importer: Importer) -> None:
+def test_captions_of_yed(importer: Importer) -> None:
     importer.write("y.graphml", YED)
     owner, other = node("N", {"id": "n0", "caption": "Alder & Co"}), node("N", {"id": "n1"})
     owns = relationship(owner, "RELATED", {"caption": "owns"}, other)
     importer.load("graphml y.graphml --label N").equals([owner, other, owns])
 
 
-def check_rejects_have_their_line(importer: Importer) -> None:
+def test_rejects_have_their_line(importer: Importer) -> None:
     lines = [
         '<graphml><key id="age" for="node" attr.name="age" attr.type="int"/><graph>',
         '<node id="a"/>',
@@ -95,7 +95,7 @@ def check_rejects_have_their_line(importer: Importer) -> None:
     dangling.is_at("r.graphml", 5, "zed")
 
 
-def check_wrong_files(importer: Importer) -> None:
+def test_wrong_files(importer: Importer) -> None:
     entity = '<!DOCTYPE graphml [<!ENTITY a "text">]><graphml><node id="a"><data key="k">&a;</data></node></graphml>'
     for content, cause in [
         ("", "no GraphML"),

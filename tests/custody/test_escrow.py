@@ -9,6 +9,7 @@ import sys
 
 import check_deposit
 import open_envelope
+import pytest
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
@@ -42,7 +43,14 @@ def flipped(data: bytes, at: int) -> bytes:
     return bytes(changed)
 
 
-def deposit(program: Program) -> str:
+@pytest.fixture(scope="module")
+def program(shared_program):
+    with shared_program.serving():
+        yield shared_program
+
+
+@pytest.fixture(scope="module", autouse=True)
+def deposit_id(program):
     """Dora deposits a file with Ana, whose key is from Retrograph, and Ben, whose key is from `cryptography`."""
     statements = []
     for user in USERS:
@@ -72,7 +80,7 @@ def deposit(program: Program) -> str:
     return str(row["id"])
 
 
-def check_envelope(program: Program) -> None:
+def test_the_envelope_opens_only_with_both_keys(program):
     script = open_envelope.__file__
     done = example(program, script, "minutes.escrow ben.key ana.key")
     assert done.stdout == CONTENT, done.stderr
@@ -97,10 +105,9 @@ def check_envelope(program: Program) -> None:
     (program.folder / "doubled.escrow").write_text(json.dumps(envelope))
     example_refuses(program, "it was changed", script, "doubled.escrow ana.key")
     assert not (program.folder / "refused.pdf").exists()
-    print("escrow: `cryptography` opens the envelope with both keys, and not with one key or a wrong one")
 
 
-def check_proof(program: Program, deposit_id: str) -> None:
+def test_the_proof_holds_only_for_its_file_salt_and_receipt(program, deposit_id):
     folder, script, keys = program.folder, check_deposit.__file__, "data/signing.pub"
     done = example(program, script, f"minutes.cose minutes.pdf minutes.salt {keys}")
     [commit] = program.rows("query system", "CALL graph.commits() YIELD actor, actorName WHERE actorName = 'dora' RETURN actor")
@@ -143,10 +150,9 @@ def check_proof(program: Program, deposit_id: str) -> None:
     private = {"content": SENTENCE, "SHA-256": digest, "description": DESCRIPTION.encode(), "salt": salt}
     for name, secret in private.items():
         assert not shows(secret), f"the receipt shows the {name}"
-    print("escrow: scitt-cose accepts the proof of possession, and refuses another file, salt or receipt")
 
 
-def check_release(program: Program, deposit_id: str) -> None:
+def test_a_release_needs_the_approval_and_both_custodians_and_works_once(program, deposit_id):
     [row] = program.rows(f"escrow request {deposit_id} --key ida.pub --reason hearing --credential ida.credential")
     request = row["request"]
     unlock = {user: f"escrow unlock {request} --key {user}.key --for ida.pub --credential {user}.credential" for user in USERS}
@@ -160,22 +166,11 @@ def check_release(program: Program, deposit_id: str) -> None:
     program.run(release, "released.pdf")
     assert (program.folder / "released.pdf").read_bytes() == CONTENT
     program.refuses("used", release, "again.pdf")
-    print("escrow: a release needs the approval and both custodians, and gives the file back once")
 
 
-def check_keyring_backup(program: Program) -> None:
+def test_the_backup_of_the_keyring_opens_only_with_both_keys(program):
     program.run("keyring create --custodian ana.pub --custodian ben.pub --backup", program.url("keys"))
     [backup] = (path.relative_to(program.folder) for path in program.folder.glob("keys/*/*.escrow"))
     done = example(program, open_envelope.__file__, f"{backup} ana.key ben.key")
     assert done.stdout == (program.folder / "data/keyring").read_bytes(), done.stderr
     example_refuses(program, "the key of ben is missing", open_envelope.__file__, f"{backup} ana.key")
-    print("escrow: `cryptography` opens the backup of the keyring with both keys")
-
-
-def check(program: Program) -> None:
-    with program.serving():
-        deposit_id = deposit(program)
-        check_envelope(program)
-        check_proof(program, deposit_id)
-        check_release(program, deposit_id)
-        check_keyring_backup(program)
