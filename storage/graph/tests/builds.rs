@@ -798,3 +798,23 @@ impl Names {
         dump.collect()
     }
 }
+
+#[test]
+fn a_build_is_listed_only_when_the_commit_of_its_index_can_be_read() {
+    let people = People::new(1);
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            while !is_done.load(Ordering::Relaxed) {
+                if let Some(newest) = people.graph.all_index_builds().pop() {
+                    people.graph.commit_header(newest.created).unwrap();
+                }
+            }
+        });
+        for _ in 0..100 {
+            people.create_index();
+            people.drop_index();
+        }
+        is_done.store(true, Ordering::Relaxed);
+    });
+}

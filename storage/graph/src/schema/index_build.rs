@@ -239,9 +239,11 @@ impl Graph {
     /// The indexes that were ever built in steps, or begun to be, by number.
     #[must_use]
     pub fn all_index_builds(&self) -> Vec<IndexBuild> {
-        let catalog = self.replica().catalog.load_full();
-        let builds = catalog.all_rules().filter_map(|rule| self.rule_build(rule));
-        builds.collect()
+        let replica = self.replica();
+        let (catalog, latest) = (replica.catalog.load_full(), replica.latest());
+        // The catalog has an index before the commit that creates the index can be read.
+        let rules = catalog.all_rules().filter(|rule| rule.created <= latest);
+        rules.filter_map(|rule| self.rule_build(rule)).collect()
     }
 
     /// How far the rows of a rule have come that are built step by step.
