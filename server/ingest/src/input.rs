@@ -21,7 +21,8 @@ const END_MARK: u8 = 0x1A;
 
 /// An open file, as text in UTF-8 without a byte-order mark.
 pub struct Input {
-    text: BufReader<Box<dyn Read + Send>>,
+    text: BufReader<WithoutEndMark>,
+    is_packed: bool,
     position: Arc<AtomicU64>,
 }
 
@@ -41,10 +42,13 @@ impl Input {
             })
         };
         let (mut head, mut rest) = look_ahead(Box::new(open()?))?;
-        if head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06") || member.is_some() {
+        let mut is_packed =
+            head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06") || member.is_some();
+        if is_packed {
             (head, rest) = look_ahead(archive::choose(&path, member.as_deref())?.open(open()?)?)?;
         }
         if head.starts_with(b"\x1F\x8B") {
+            is_packed = true;
             (head, rest) = look_ahead(Box::new(Expanded {
                 unpacked: MultiGzDecoder::new(BufReader::with_capacity(READ_BUFFER_BYTES, rest)),
                 bytes: 0,
@@ -54,7 +58,7 @@ impl Input {
         if let Some(what) = other_format(&head) {
             return Err(io::Error::new(io::ErrorKind::InvalidData, what));
         }
-        let (head, text) = look_ahead(Box::new(decode(rest, encoding)))?;
+        let (head, text) = look_ahead(Box::new(decode(rest, encoding)?))?;
         // UTF-16 without a mark is often valid UTF-8, and would give names with zeros between their letters.
         if head
             .iter()
@@ -66,11 +70,21 @@ impl Input {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
-        let text = Box::new(WithoutEndMark(BufReader::new(text)));
+        let text = WithoutEndMark {
+            text: BufReader::new(text),
+            last_byte: None,
+        };
         Ok(Self {
             text: BufReader::with_capacity(READ_BUFFER_BYTES, text),
+            is_packed,
             position,
         })
+    }
+
+    /// Whether a file that has been read to its end may have been cut off within its last line. A packed file has a checksum.
+    #[must_use]
+    pub fn may_be_cut_off(&self) -> bool {
+        !self.is_packed && !matches!(self.text.get_ref().last_byte, None | Some(b'\n' | b'\r'))
     }
 
     /// How many bytes of the file have been read.
@@ -137,13 +151,19 @@ impl<R: Read> Read for Expanded<R> {
 }
 
 /// Text without the [`END_MARK`] that may be its last byte.
-struct WithoutEndMark<R>(R);
+struct WithoutEndMark {
+    text: BufReader<Box<dyn Read + Send>>,
+    /// The last byte that has been handed on.
+    last_byte: Option<u8>,
+}
 
-impl<R: BufRead> Read for WithoutEndMark<R> {
+impl Read for WithoutEndMark {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.0.read(buffer)?;
-        let is_marked = buffer[..count].ends_with(&[END_MARK]) && self.0.fill_buf()?.is_empty();
-        Ok(count - usize::from(is_marked))
+        let count = self.text.read(buffer)?;
+        let is_marked = buffer[..count].ends_with(&[END_MARK]) && self.text.fill_buf()?.is_empty();
+        let count = count - usize::from(is_marked);
+        self.last_byte = buffer[..count].last().copied().or(self.last_byte);
+        Ok(count)
     }
 }
 

@@ -199,7 +199,7 @@ fn script(arguments: &QueryArguments) -> Result<(String, String), Failure> {
     match (&arguments.file, arguments.text.as_deref()) {
         (Some(path), _) => Ok((read_script(path, encoding)?, path.display().to_string())),
         (None, Some("-")) => Ok((
-            script_text("standard input", Ok(decode(std::io::stdin(), encoding)))?,
+            script_text("standard input", decode(std::io::stdin(), encoding))?,
             "input".to_owned(),
         )),
         (None, text) => Ok((text.unwrap_or_default().to_owned(), "query".to_owned())),

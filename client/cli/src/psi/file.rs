@@ -49,8 +49,7 @@ fn bytes_of(path: &Path, encoding: Option<Encoding>) -> Result<Vec<u8>, String> 
     // A pipe has no length beforehand.
     match is_small
         && decode(file, encoding)
-            .take(FILE_BYTES_MAX + 1)
-            .read_to_end(&mut bytes)
+            .and_then(|text| text.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes))
             .map_err(|error| error.to_string())? as u64
             <= FILE_BYTES_MAX
     {

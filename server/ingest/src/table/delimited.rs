@@ -89,6 +89,10 @@ impl Table for CsvTable {
         Ok(Next::Row(record.line))
     }
 
+    fn may_be_cut_off(&self) -> bool {
+        self.reader.input().may_be_cut_off()
+    }
+
     fn progress(&self) -> Progress {
         Progress {
             done: self.reader.input().position(),

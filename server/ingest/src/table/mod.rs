@@ -68,6 +68,11 @@ pub trait Table: Send {
     /// The rest of the table cannot be read.
     fn read(&mut self, row: &mut Vec<Value>) -> io::Result<Next>;
 
+    /// Whether a table that has been read to its end may have been cut off within its last row.
+    fn may_be_cut_off(&self) -> bool {
+        false
+    }
+
     /// How much of it has been read.
     fn progress(&self) -> Progress;
 }
