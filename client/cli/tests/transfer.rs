@@ -324,3 +324,35 @@ fn an_export_of_thousands_of_values_of_one_element_is_imported() {
         times
     );
 }
+
+#[test]
+fn a_period_that_ends_before_the_horizon_is_refused_by_every_way_of_writing() {
+    let retrograph = Retrograph::with_graph();
+    retrograph.query("CREATE (:Contract {id: 'old'})").success();
+    retrograph.forget_history();
+    for write in [
+        "CREATE (:Contract)",
+        "MERGE (:Contract {id: 'new'})",
+        "MATCH (c:Contract) SET c.fee = 1",
+        "MATCH (c:Contract) DELETE c",
+    ] {
+        let text = format!("{write} VALID FROM date('2000-01-01') TO date('2005-01-01')");
+        let refusal = retrograph.query(&text).failure(1);
+        assert!(refusal.contains("could never be read"), "{refusal}");
+    }
+    let rows = "id:ID,:VALID_FROM,:VALID_TO\nended,2000-01-01,2005-01-01\nopen,2000-01-01,\n";
+    retrograph.file("contracts.csv", rows);
+    let import = [
+        "import",
+        "csv",
+        "--graph",
+        "g",
+        "--nodes",
+        "Contract=contracts.csv",
+    ];
+    let refusal = retrograph.run(&import).failure(4);
+    assert!(refusal.contains("could never be read"), "{refusal}");
+    retrograph.run(&[&import[..], &["--skip-rejects"]].concat());
+    let ids = retrograph.query("MATCH (c:Contract) RETURN c.id AS id ORDER BY id");
+    assert_eq!(ids.success(), "id\nold\nopen\n");
+}

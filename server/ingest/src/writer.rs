@@ -38,6 +38,7 @@ impl From<GraphError> for BatchError {
             | GraphError::NoSuchEnd(_)
             | GraphError::OutsideNode { .. }
             | GraphError::NeverHeld { .. }
+            | GraphError::EndsBeforeHorizon { .. }
             | GraphError::Encode(_) => Self::Rejected(error.to_string()),
             error => Self::Graph(error),
         }

@@ -114,6 +114,17 @@ pub enum GraphError {
         /// The time.
         period: Period,
     },
+    /// A stated period ends before the oldest instant that retention keeps, so no query could read it.
+    #[error(
+        "what holds {period} could never be read, because the graph's retention period keeps nothing before {}; \
+         write it to a graph without a retention period", oldest.datetime()
+    )]
+    EndsBeforeHorizon {
+        /// The period.
+        period: Period,
+        /// The time of the horizon.
+        oldest: SystemTime,
+    },
     /// Two elements would have the same values of what is unique.
     #[error(
         "{existing} already exists with {target} and {values}, which constraint {constraint} makes \

@@ -30,6 +30,7 @@ use crate::log::leadership::Leader;
 use crate::log::marks::NotClosed;
 use crate::log::replica::Replica;
 use crate::log::replicate::Loopback;
+use crate::log::touch_index;
 use crate::personal::SubjectKeys;
 use crate::proof::verify::Verified;
 use crate::read::{GraphRead, RawRead};
@@ -41,6 +42,7 @@ use crate::store::rows::meta::{Identity, job_step_prefix, read_job_step};
 use crate::store::rows::prefix_end;
 use crate::transaction::retry_queue::Line;
 use crate::transaction::{Isolation, Transaction};
+use crate::valid_time::timeline::Period;
 
 /// How a graph is opened.
 #[derive(Clone)]
@@ -432,6 +434,32 @@ impl Graph {
     /// There is no such version, or the store cannot be read.
     pub fn commit_record(&self, version: Version) -> Result<Option<CommitRecord>, GraphError> {
         self.replica().commit_record(version)
+    }
+
+    /// The commits up to `last` that touched an element, in their order. Retention does not remove these records.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn commits_touching(
+        &self,
+        element: ElementId,
+        last: Version,
+    ) -> Result<impl Iterator<Item = Result<CommitHeader, GraphError>> + use<>, GraphError> {
+        touch_index::commits_touching(self.replica(), element, last)
+    }
+
+    /// Checks that a query could read what is written for a period.
+    ///
+    /// # Errors
+    /// The period ends before the horizon, or the store cannot be read.
+    pub fn check_period(&self, period: Period) -> Result<(), GraphError> {
+        let Some(end) = period.to.filter(|_| self.horizon() > Version(0)) else {
+            return Ok(());
+        };
+        match self.oldest_time()? {
+            oldest if end <= oldest => Err(GraphError::EndsBeforeHorizon { period, oldest }),
+            _ => Ok(()),
+        }
     }
 
     /// The commits from a version on, up to the latest at this moment.

@@ -94,6 +94,15 @@ impl Retrograph {
         self.run(&["query", "g", text, "--output", "csv"])
     }
 
+    /// Moves the retention horizon of graph `g` to its latest version.
+    pub fn forget_history(&self) {
+        let options = retrograph_server::OpenOptions::default();
+        let database =
+            retrograph_server::Database::open(&self.directory().join("data"), options).unwrap();
+        let graph = database.graph("g").unwrap();
+        graph.retain_from(graph.latest()).unwrap();
+    }
+
     /// Runs the command with a text on standard input.
     pub fn feed(&self, arguments: &[&str], input: &str) -> Outcome {
         let mut command = self.command(arguments);

@@ -305,7 +305,9 @@ impl From<GraphError> for QueryError {
                 RuntimeKind::ConstraintVerificationFailed,
                 "RelationshipOutsideNode",
             ),
-            GraphError::NeverHeld { .. } => (RuntimeKind::ArgumentError, "InvalidArgumentValue"),
+            GraphError::NeverHeld { .. } | GraphError::EndsBeforeHorizon { .. } => {
+                (RuntimeKind::ArgumentError, "InvalidArgumentValue")
+            }
             GraphError::Search(_) => (RuntimeKind::ArgumentError, "InvalidArgumentValue"),
             GraphError::NoSuchElement(_) | GraphError::NoSuchEnd(_) => {
                 (RuntimeKind::EntityNotFound, "DeletedEntityAccess")

@@ -32,6 +32,9 @@ impl Loader<'_> {
         writing
             .valid
             .take_if(|valid| batch.present.map(Period::since) == Some(*valid));
+        if let Some(period) = writing.valid {
+            self.graph.check_period(period)?;
+        }
         let usual = std::mem::replace(&mut batch.writing, writing);
         let changed = self.change_stated(batch, item);
         batch.writing = usual;

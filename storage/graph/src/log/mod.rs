@@ -15,5 +15,6 @@ mod rebuild;
 pub(crate) mod replica;
 pub mod replicate;
 pub(crate) mod sequencer;
+pub(crate) mod touch_index;
 pub(crate) mod touched;
 mod version_cache;

@@ -18,6 +18,7 @@ use super::commit_scan::record_of;
 use super::commit_times::CommitTimes;
 use super::incarnation;
 use super::incarnation::Turn;
+use super::touch_index::TouchIndex;
 use super::version_cache::Moments;
 use crate::clock::Clock;
 use crate::error::GraphError;
@@ -74,6 +75,7 @@ pub(crate) struct Replica {
     format: AtomicU32,
     pub moments: Moments,
     pub commit_times: CommitTimes,
+    pub touch_index: Mutex<TouchIndex>,
     pub stated: StatedTimes,
     pub summaries: Summaries,
     /// When the last batch of a bulk load came, while that lasts.
@@ -131,6 +133,7 @@ impl Replica {
             moments: Moments::default(),
             summaries: Summaries::default(),
             commit_times: CommitTimes::default(),
+            touch_index: Mutex::default(),
             last_batch: Mutex::default(),
             ingesting: Mutex::default(),
             stated,

@@ -145,6 +145,15 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
         ),
         procedure(
             host,
+            "graph.blameCandidates",
+            "The row of `graph.blame` or, if retention has removed the states that tell who wrote the `property`, each commit \
+             that may have written it.",
+            (&[("element", Type::Any), ("property", Type::String)], 2),
+            &[&COMMIT, &commit],
+            blame::candidates,
+        ),
+        procedure(
+            host,
             "graph.explainChange",
             "Explains the changes to an element or a list of elements. Returns the commits between `from` and `to` that changed it, \
              each with its author and source. If a source is an element ID, the commit that had last changed that element is returned too, \

@@ -12,6 +12,7 @@ use crate::read::{ElementWatch, NodeWatch, ViewStamp};
 use crate::schema::index::RuleDefinition;
 use crate::schema::index_build::{AwaitError, IndexBuild};
 use crate::store::rows::meta::Identity;
+use crate::valid_time::timeline::Period;
 use crate::view::Result;
 
 /// Stands in for the reason why an index failed, which quotes data.
@@ -63,6 +64,14 @@ impl GraphRead {
     #[must_use]
     pub fn horizon(&self) -> Version {
         self.raw.horizon()
+    }
+
+    /// Checks that a query could read what is written for a period.
+    ///
+    /// # Errors
+    /// The period ends before the horizon, or the store cannot be read.
+    pub fn check_period(&self, period: Period) -> Result<()> {
+        self.raw.graph().check_period(period)
     }
 
     /// The time of the graph's latest commit, or a later one up to which its history is final.

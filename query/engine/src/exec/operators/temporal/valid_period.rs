@@ -66,6 +66,9 @@ fn with(
 ) -> Result<Flow, QueryError> {
     // A write may pass all that is stated of an element, which takes far longer than a tick.
     context.check_limits()?;
+    if let Some(period) = stated.valid {
+        context.read().check_period(period)?;
+    }
     let outer = std::mem::replace(&mut context.stated, stated);
     let flow = rest.push(context, batch);
     context.stated = outer;
