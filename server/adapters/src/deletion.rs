@@ -1,6 +1,7 @@
 //! Decides which records a run deletes: only those that its own stream has written, and no unusual share of them.
 
 use std::collections::{BTreeMap, HashSet};
+use std::path::Path;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -63,16 +64,18 @@ impl TryFrom<toml::Value> for DeletionsMax {
 }
 
 /// For each statement of a deletion, a query of who wrote the elements that the statement would delete or change. An
-/// element that another feed has written to is that feed's, too.
+/// element that another feed has written to is that feed's, too. There are no queries unless all such elements can be told.
 pub(crate) fn owner_queries(script: &str) -> Vec<String> {
     let (of_feed, of_stream) = (is_of_feed("commit"), is_of_stream("commit"));
     let (is_later_own, is_of_other_feed) = (is_of_stream("later"), is_of_other_feed("other"));
     let query = |statement| {
         let (reading, targets) = targets_of(statement)?;
+        // The 0 among the targets leaves their type open, so that the query compiles whether they are paths or not.
         Some(format!(
             "UNWIND range(0, size($records) - 1) AS place WITH place, $records[place] AS record
-             CALL (record) {{ {reading}\nRETURN [{targets}] AS `the targets` }}
-             UNWIND `the targets` AS target UNWIND target AS element
+             CALL (record) {{ {reading}\nRETURN [{targets}, 0] AS `the targets` }}
+             UNWIND `the targets` AS listed UNWIND listed AS target
+             UNWIND CASE WHEN target IS :: PATH NOT NULL THEN nodes(target) + relationships(target) ELSE target END AS element
              WITH DISTINCT place, element WHERE element IS :: NODE NOT NULL OR element IS :: RELATIONSHIP NOT NULL
              OPTIONAL CALL graph.blame(element) YIELD commit
              RETURN place, element IS :: NODE AS isNode, commit.time.epochMillis AS createdAt,
@@ -82,23 +85,33 @@ pub(crate) fn owner_queries(script: &str) -> Vec<String> {
                AND NOT EXISTS {{ CALL graph.history(element) YIELD commit AS other WHERE {is_of_other_feed} RETURN 1 }} AS isOwn"
         ))
     };
-    split_statements(script)
-        .into_iter()
-        .filter_map(query)
-        .collect()
+    let queries = split_statements(script).into_iter().map(query);
+    queries.collect::<Option<_>>().unwrap_or_default()
 }
 
-/// The text of a statement before its first write, and the expressions of the elements that it then deletes or changes.
+/// The text of a statement before its first write, and the expressions of the elements that it then deletes or changes. None if
+/// the statement may write anywhere else than in one run of clauses.
 fn targets_of(statement: &str) -> Option<(&str, String)> {
     let StatementBody::Query(query) = parse(statement).ok()?.body else {
         return None;
     };
     let clauses = &query.first.clauses;
     let first = clauses.iter().position(|it| written_by(it).is_some())?;
-    let targets = clauses[first..].iter().map_while(written_by).flatten();
-    let targets = Vec::from_iter(targets.map(|span| span.text(statement))).join(", ");
+    let writes = Vec::from_iter(clauses[first..].iter().map_while(written_by));
+    let mut others = clauses[..first]
+        .iter()
+        .chain(&clauses[first + writes.len()..]);
+    if !query.unions.is_empty() || query.next.is_some() || others.any(may_write) {
+        return None;
+    }
+    let targets = Vec::from_iter(writes.iter().flatten().map(|span| span.text(statement)));
     let reading = &statement[..clauses[first].span().start as usize];
-    (!clauses[..first].iter().any(Clause::is_updating)).then_some((reading, targets))
+    Some((reading, targets.join(", ")))
+}
+
+fn may_write(clause: &Clause) -> bool {
+    use Clause::{Braced, Call, Conditional, Subquery};
+    clause.is_updating() || matches!(clause, Call(_) | Subquery(_) | Conditional(_) | Braced(_))
 }
 
 fn written_by(clause: &Clause) -> Option<Vec<Span>> {
@@ -236,6 +249,17 @@ impl Writer<'_> {
             foreign,
             listed: listed - foreign,
         })
+    }
+
+    /// Refuses to delete what a file without its last line end lacks, unless the user has stated a limit.
+    pub fn check_unterminated(&self, file: &Path, missing: &Missing) -> Result<(), AdapterError> {
+        match (self.options.deletions_max, missing.own.len()) {
+            (DeletionsMax::Usual, missing @ 1..) => Err(AdapterError::Unterminated {
+                file: file.to_owned(),
+                missing,
+            }),
+            _ => Ok(()),
+        }
     }
 
     /// Refuses to delete more than the limit.

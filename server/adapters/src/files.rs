@@ -86,6 +86,11 @@ impl Records {
         })
     }
 
+    /// Whether a file that has been read to its end may have been cut off. JSON that is cut off does not parse.
+    pub fn may_be_cut_off(&self) -> bool {
+        matches!(self, Self::Table { table, .. } if table.may_be_cut_off())
+    }
+
     /// The text of the last record.
     pub fn text(&self) -> String {
         match self {

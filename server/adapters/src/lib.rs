@@ -111,6 +111,17 @@ pub enum AdapterError {
         /// How many may be deleted.
         allowed: usize,
     },
+    /// An input lacks records, and one of its files ends as a download does that was cut off.
+    #[error(
+        "{} does not end with a line end, so it may have been cut off, and the input lacks {missing} of the stream's records; nothing was written",
+        file.display()
+    )]
+    Unterminated {
+        /// The file.
+        file: PathBuf,
+        /// How many records would be deleted.
+        missing: usize,
+    },
     /// The observer has ended the run.
     #[error("the run was stopped")]
     Stopped,

@@ -96,8 +96,9 @@ SET n += record
 // If you compute further properties, exempt them in the next line.
 WITH n, [key IN keys(n) WHERE NOT key IN keys(record)] AS others
 UNWIND others AS key
-CALL graph.blame(n, key) YIELD commit
-WITH n, key WHERE commit IS NULL OR {}
+CALL graph.blameCandidates(n, key) YIELD commit
+WITH n, key, collect(commit) AS commits
+WHERE all(commit IN commits WHERE {})
 REMOVE n[key]",
         pattern(label, key),
         is_of_stream("commit")
@@ -192,15 +193,17 @@ impl Mapping {
             .then(|| self.key_hash(&fields))
     }
 
-    /// A key is compared by its text, because a mapping may store the text `7` of a CSV file as a number.
+    /// A key is compared by its text, because a mapping may store the text `7` of a CSV file as a number. A field
+    /// with a declared type gets that type first, because a time has several spellings.
     pub fn key_hash(&self, record: &Map) -> KeyHash {
         let mut digest = Sha256::new();
-        for value in self
-            .key
-            .iter()
-            .filter_map(|field| record.get(field.as_str()))
-        {
-            let text = match value {
+        for name in &self.key {
+            let Some(value) = record.get(name.as_str()) else {
+                continue;
+            };
+            let declared = self.fields.get(name);
+            let typed = declared.and_then(|field| field.field_type.convert(value));
+            let text = match typed.as_ref().unwrap_or(value) {
                 Value::String(text) => text.to_string(),
                 other => other.to_string(),
             };

@@ -72,6 +72,9 @@ pub fn run(
         if let Some(keys) = &survey.present {
             let missing = writer.find_missing(&stream.mapping, keys, None)?;
             writer.check_share(&stream.mapping, &missing)?;
+            if let Some(file) = &survey.unterminated {
+                writer.check_unterminated(file, &missing)?;
+            }
         }
     }
     let job = Job::open(

@@ -23,6 +23,8 @@ pub(crate) struct Survey {
     pub last_of_repeated: HashMap<KeyHash, u64>,
     /// The file and line of the first record that repeats a key.
     pub first_repeat: Option<String>,
+    /// A file that lacks its last line end.
+    pub unterminated: Option<PathBuf>,
 }
 
 impl Survey {
@@ -64,6 +66,9 @@ impl Survey {
                 }
             }
             check_objects(mapping, path, &counts, objects)?;
+            if records.may_be_cut_off() {
+                survey.unterminated = Some(path.clone());
+            }
         }
         if stream.is_complete && number == 0 {
             return Err(AdapterError::Invalid(format!(

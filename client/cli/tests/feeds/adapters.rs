@@ -262,7 +262,7 @@ fn what_a_complete_input_lacks_is_deleted_unless_the_input_is_empty_or_has_a_gap
     )
     .success();
     assert_eq!(codes(), "e;n;s");
-    run(&retrograph, &lines[..3].join("\n"), &[]).success();
+    run(&retrograph, &(lines[..3].join("\n") + "\n"), &[]).success();
     assert_eq!(codes(), "n;s");
 }
 
@@ -339,17 +339,108 @@ fn retention_does_not_make_a_feed_the_author_of_what_others_wrote() {
         .success();
     let renamed = |count| firms(count).replace("Firm ", "Company ");
     run(&retrograph, &renamed(30), &[]).success();
-    let database = retrograph_server::Database::open(
-        &retrograph.directory().join("data"),
-        retrograph_server::OpenOptions::default(),
-    )
-    .unwrap();
-    let graph = database.graph("g").unwrap();
-    graph.retain_from(graph.latest()).unwrap();
-    drop((graph, database));
+    retrograph.forget_history();
     run(&retrograph, &renamed(28), &[]).success();
     assert_eq!(
         rows(&retrograph, "MATCH (f:Firm) RETURN count(f), count(f.note)"),
         "29,2"
     );
+    // The feed wrote each node twice before the horizon. Somebody else wrote to f1 and f30, so their names may not be the feed's.
+    let nameless = renamed(28).lines().map(without_name).collect::<String>();
+    run(&retrograph, &nameless, &[]).success();
+    let named = "MATCH (f:Firm) WHERE f.name IS NOT NULL OR f.note IS NOT NULL RETURN f.code ORDER BY f.code";
+    assert_eq!(rows(&retrograph, named), "f1;f30");
+}
+
+fn without_name(line: &str) -> String {
+    match line.split_once(',') {
+        Some((name, rest)) if name.starts_with("Company") => format!(",{rest}\n"),
+        _ => format!("{line}\n"),
+    }
+}
+
+#[test]
+fn a_file_that_is_cut_off_at_any_byte_of_a_line_deletes_nothing() {
+    let retrograph = deleting();
+    run(&retrograph, &firms(100), &[]).success();
+    let (whole, shorter) = (firms(96), firms(95));
+    for end in shorter.len() + 1..whole.len() {
+        run(&retrograph, &whole[..end], &[]);
+        assert_eq!(
+            rows(&retrograph, COUNT),
+            "100",
+            "{}",
+            &whole[shorter.len()..end]
+        );
+    }
+    let refused = run(&retrograph, whole.trim_end(), &[]).failure(1);
+    assert!(
+        refused.contains("line end") && refused.contains("--deletions-max"),
+        "{refused}"
+    );
+    run(&retrograph, firms(100).trim_end(), &[]).success();
+    run(&retrograph, whole.trim_end(), &["--deletions-max", "10%"]).success();
+    assert_eq!(rows(&retrograph, COUNT), "96");
+}
+
+#[test]
+fn a_key_with_a_declared_type_is_found_in_the_listing_however_the_input_spells_it() {
+    let retrograph = deleting();
+    edit(
+        &retrograph,
+        "fields.code = \"any\"",
+        "fields.code = \"datetime\"",
+    );
+    let times = [
+        "10:00:00Z",
+        "10:00:05.500Z",
+        "10:00:06+00:00",
+        "10:00:07+01:00",
+    ];
+    let input = times
+        .iter()
+        .zip(1..)
+        .fold(firms(4), |input, (time, number)| {
+            input.replace(&format!(",f{number},"), &format!(",2024-01-01T{time},"))
+        });
+    for _ in 0..2 {
+        run(&retrograph, &input, &[]).success();
+        assert_eq!(rows(&retrograph, COUNT), "4");
+    }
+}
+
+#[test]
+fn every_form_of_a_deletion_spares_the_nodes_of_others() {
+    let node = "(n:Firm {code: record.code})";
+    for (deletion, left) in [
+        (format!("MATCH p = {node} DETACH DELETE p"), "f1;f2;mine"),
+        (
+            format!("MATCH {node} OPTIONAL MATCH (n)-[r]->() DELETE r WITH n DETACH DELETE n"),
+            "f1;f2;f3;mine",
+        ),
+        (
+            format!("MATCH {node}-[r]->() DELETE r; MATCH {node} CALL (n) {{ DETACH DELETE n }}"),
+            "f1;f2;f3;mine",
+        ),
+        (
+            format!(
+                "MATCH {node} CALL (n) {{ DETACH DELETE n }} WITH 1 AS one MATCH {node} DELETE n"
+            ),
+            "f1;f2;f3;mine",
+        ),
+    ] {
+        let retrograph = deleting();
+        retrograph.file("firms/delete.cypher", &deletion);
+        run(&retrograph, &firms(3), &[]).success();
+        retrograph.query("CREATE (:Firm {code: 'mine'})").success();
+        run(
+            &retrograph,
+            &format!("{}Mine,mine,f1,2001-02-03,1\n", firms(3)),
+            &[],
+        )
+        .success();
+        run(&retrograph, &firms(2), &[]).success();
+        let codes = rows(&retrograph, "MATCH (n:Firm) RETURN n.code ORDER BY n.code");
+        assert_eq!(codes, left, "{deletion}");
+    }
 }

@@ -160,9 +160,11 @@ fn failure(error: AdapterError, rejects: &Path) -> Failure {
                 rejects.display()
             ),
         ),
-        AdapterError::Deletions { missing, .. } => Failure::new(format!(
-            "{error}. Check that the input is whole. If it is, run again with --deletions-max {missing}, or set limits.deletions_max in an adapter"
-        )),
+        AdapterError::Deletions { missing, .. } | AdapterError::Unterminated { missing, .. } => {
+            Failure::new(format!(
+                "{error}. Check that the input is whole. If it is, run again with --deletions-max {missing}, or set limits.deletions_max in an adapter"
+            ))
+        }
         error => error.into(),
     }
 }
