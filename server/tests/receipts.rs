@@ -544,6 +544,32 @@ fn an_opening_that_was_edited_in_the_store_is_found() {
 }
 
 #[test]
+fn a_receipt_does_not_change_an_order_that_the_query_has_asked_for() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = open(folder.path());
+    let graph = database.create_graph("g").unwrap();
+    receipt_of(
+        &database,
+        &graph,
+        "UNWIND range(1, 12) AS i CREATE (:N {i: i})",
+    );
+    let rows = |text, is_stated| {
+        let (parameters, options) = Default::default();
+        let (scope, mut sink) = (Scope::Alone(&graph), Collected::default());
+        let ran = database.run(scope, text, &parameters, &options, is_stated, &mut sink);
+        ran.map(|_| sink.rows).unwrap()
+    };
+    for text in [
+        "MATCH (a:N) WITH a ORDER BY a.i DESC LIMIT 3 MATCH (b:N {i: a.i}) RETURN collect(b.i)",
+        "UNWIND [5, 3, 1] AS x MATCH (a:N {i: x}) RETURN collect(a.i)",
+        "CALL () { MATCH (a:N) RETURN a ORDER BY a.i DESC } MATCH (b:N {i: a.i}) RETURN collect(b.i)",
+        "MATCH (a:N) RETURN a ORDER BY a.i DESC NEXT MATCH (b:N {i: a.i}) RETURN collect(b.i)",
+    ] {
+        assert_eq!(rows(text, true), rows(text, false), "{text}");
+    }
+}
+
+#[test]
 fn a_receipt_replays_whatever_becomes_of_indexes_and_statistics() {
     let folder = tempfile::tempdir().unwrap();
     let database = open(folder.path());

@@ -305,11 +305,9 @@ impl Binder<'_> {
         };
         let aggregates = Vec::from_iter(calls.into_iter().map(|(_, call, _)| call));
         if !steps.unordered.is_empty() {
-            if aggregates
-                .iter()
-                .any(|call| call.aggregator == Aggregator::Collect)
-            {
-                // A sort by ids would undo the order of an earlier ORDER BY or UNWIND.
+            let mut aggregators = aggregates.iter().map(|call| call.aggregator);
+            if aggregators.any(|it| it == Aggregator::Collect) && !self.schema.is_fixed() {
+                // A sort by ids would undo the order of an earlier ORDER BY or UNWIND. A fixed plan needs no sort.
                 self.follows_plan |= steps.has_order;
                 let keys = steps.take_tie_breakers();
                 steps.push(Operator::Sort { keys, limit: None }, self.clause);

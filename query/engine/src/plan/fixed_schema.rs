@@ -32,6 +32,10 @@ impl Schema for FixedSchema<'_> {
         true
     }
 
+    fn is_fixed(&self) -> bool {
+        true
+    }
+
     fn label(&self, name: &str) -> Option<LabelId> {
         self.0.label(name)
     }

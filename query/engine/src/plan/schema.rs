@@ -70,6 +70,10 @@ pub trait Schema {
     fn is_stated(&self) -> bool {
         false
     }
+    /// Whether the plan follows from the text of the query alone.
+    fn is_fixed(&self) -> bool {
+        false
+    }
     /// An index or constraint that a recorded plan may have used, even if it has been dropped since.
     fn recorded(&self, _id: IndexId) -> Option<RowsInfo> {
         None
