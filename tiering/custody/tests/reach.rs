@@ -164,6 +164,11 @@ fn refactoring_does_not_unseal_a_personal_value() {
     for text in [
         rename,
         "CALL apoc.refactor.rename.type('ORDERED', 'BOUGHT')",
+        "CALL apoc.refactor.rename.label('Person', 'Customer')",
+        "MATCH (p:Person) REMOVE p:Person WITH collect(p) AS all CALL apoc.refactor.rename.nodeProperty('email', 'mail', all) YIELD total RETURN 1",
+        "MATCH (p:Person) REMOVE p:Person WITH p CALL apoc.refactor.cloneNodes([p]) YIELD output RETURN 1",
+        "MATCH (p:Person) REMOVE p:Person CREATE (n) WITH n, p CALL apoc.refactor.mergeNodes([n, p]) YIELD node RETURN 1",
+        "MATCH (a)-[o:ORDERED]->(b) CREATE (a)-[s:SAW]->(b) WITH s, o CALL apoc.refactor.mergeRelationships([s, o]) YIELD rel RETURN 1",
         "MATCH ()-[o]->() CALL apoc.refactor.setType(o, 'BOUGHT') YIELD output RETURN 1",
     ] {
         site.refuses(None, "g", text, "would be stored plain");

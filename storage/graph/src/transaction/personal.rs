@@ -64,6 +64,19 @@ impl Transaction {
         }
     }
 
+    /// The keys of the sealed values in the last state of an element. A value stays sealed when its declaration no longer applies.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn sealed_keys(&self, element: ElementId) -> Result<Vec<KeyId>> {
+        if !self.state.has_personal {
+            return Ok(Vec::new());
+        }
+        let latest = self.latest(element)?;
+        let sealed = latest.iter().flat_map(|it| sealed_in(it.state()));
+        Ok(sealed.map(|(key, _)| key).collect())
+    }
+
     /// Runs a write whose `change` is followed by sealing. That also seals values from before their declaration.
     pub(super) fn sealing(
         &self,

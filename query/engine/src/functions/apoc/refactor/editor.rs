@@ -36,6 +36,12 @@ impl Content {
         }
     }
 
+    /// Each of its keys, as a move to the same key.
+    pub fn kept_keys(&mut self) -> Vec<[KeyId; 2]> {
+        let properties = self.states_mut().into_iter().flatten();
+        properties.map(|(key, _)| [*key; 2]).collect()
+    }
+
     /// The first period, and the properties in it.
     fn first(&self) -> Option<(Option<Period>, Properties)> {
         match self {
@@ -239,27 +245,51 @@ impl Editor<'_> {
         })
     }
 
-    /// Refuses to move a value from a property that is personal to one that is not, where no erasure could reach it.
+    /// Refuses to move values of an element that are personal to properties that are not, where no erasure could reach them. Each
+    /// move is a pair of the old key and the new one, and `targets` are the labels or the type that the values get.
     pub fn check_stays_personal(
         &self,
-        [from, to]: [(&[Target], KeyId); 2],
+        element: ElementId,
+        moves: impl IntoIterator<Item = [KeyId; 2]>,
+        targets: &[Target],
     ) -> Result<(), QueryError> {
         let catalog = self.read()?.catalog();
-        let is_personal = |(targets, key): (&[Target], KeyId)| {
-            let rules = catalog.rules();
-            let mut rules = rules
-                .iter()
-                .filter(|rule| rule.kind == RuleKind::Personal && rule.keys.contains(&key));
-            rules.any(|rule| rule.targets.iter().any(|target| targets.contains(target)))
+        let rules = catalog.rules();
+        let is_declared = |targets: &[Target], key| {
+            rules.iter().any(|rule| {
+                rule.kind == RuleKind::Personal
+                    && rule.keys.contains(&key)
+                    && rule.targets.iter().any(|target| targets.contains(target))
+            })
         };
-        if !is_personal(from) || is_personal(to) {
+        let (own, sealed) = (
+            self.targets(element)?,
+            self.transaction()?.sealed_keys(element)?,
+        );
+        let is_exposed = |&[old, new]: &[KeyId; 2]| {
+            (sealed.contains(&old) || is_declared(&own, old)) && !is_declared(targets, new)
+        };
+        let Some([key, _]) = moves.into_iter().find(is_exposed) else {
             return Ok(());
-        }
-        let name = catalog.key_name(from.1).unwrap_or_default();
+        };
+        let name = catalog.key_name(key).unwrap_or_default();
         let message = format!(
-            "`{name}` is personal, and would be stored plain afterwards; declare its new name or type personal first"
+            "`{name}` is personal, and would be stored plain afterwards; declare its new name, label or type personal first"
         );
         Err(RuntimeError::argument(message).into())
+    }
+
+    /// Checks that all personal values of an element stay personal under other labels or another type.
+    pub fn check_all_stay_personal(
+        &self,
+        element: ElementId,
+        targets: &[Target],
+    ) -> Result<(), QueryError> {
+        let content = self.content(element, false)?;
+        let moves = content
+            .into_iter()
+            .flat_map(|mut content| content.kept_keys());
+        self.check_stays_personal(element, moves, targets)
     }
 
     /// Replaces a relationship with a copy that has other ends or another type. None if the relationship is gone.
@@ -272,17 +302,7 @@ impl Editor<'_> {
         let Some(mut content) = self.content(id.into(), with_periods)? else {
             return Ok(None);
         };
-        let (old, ..) = self.ends(id)?;
-        for (key, _) in content
-            .states_mut()
-            .into_iter()
-            .flat_map(|properties| properties.iter())
-        {
-            self.check_stays_personal([
-                (&[Target::Type(old)], *key),
-                (&[Target::Type(ends.0)], *key),
-            ])?;
-        }
+        self.check_stays_personal(id.into(), content.kept_keys(), &[Target::Type(ends.0)])?;
         self.discard(id.into(), with_periods)?;
         self.create_relationship(ends, content).map(Some)
     }
@@ -298,6 +318,14 @@ impl Editor<'_> {
             self.read()?.catalog(),
             matches!(all[0], ElementId::Relationship(_)),
         );
+        // Merged nodes get all labels, and merged relationships the type of the first.
+        let mut targets = self.targets(all[0])?;
+        for node in all[1..].iter().filter(|_| !is_relationship) {
+            targets.extend(self.targets(*node)?);
+        }
+        for other in &all[1..] {
+            self.check_all_stay_personal(*other, &targets)?;
+        }
         let merge =
             |states: &mut dyn Iterator<Item = &Properties>| -> Result<Properties, QueryError> {
                 let mut sum = BTreeMap::<KeyId, Value>::new();

@@ -6,6 +6,7 @@ mod merge_rules;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use retrograph_graph::Target;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId};
 use retrograph_graph::value::{Map, Value};
 
@@ -135,6 +136,10 @@ pub(super) static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
                             editor.labels(node)?.contains(&old),
                         );
                         if has_label && new != old {
+                            let mut targets = editor.targets(element)?;
+                            targets.retain(|target| *target != Target::Label(old));
+                            targets.push(Target::Label(new));
+                            editor.check_all_stay_personal(element, &targets)?;
                             editor.relabel(node, &[new], &[old])?;
                         }
                         Ok(has_label)
@@ -302,6 +307,8 @@ fn clone_nodes(
                     .is_none_or(|name| !skipped.contains(&Value::String(name)))
             });
         }
+        let targets = editor.targets(old.into())?;
+        editor.check_stays_personal(old.into(), content.kept_keys(), &targets)?;
         let copy = editor.create_node(&editor.labels(old)?, content)?;
         for id in relationships {
             let (type_id, start, end) = editor.ends(id)?;
@@ -311,6 +318,7 @@ fn clone_nodes(
                 (type_id, start, copy)
             };
             if let Some(content) = editor.content(id.into(), false)?.filter(|_| start != end) {
+                editor.check_all_stay_personal(id.into(), &[Target::Type(type_id)])?;
                 editor.create_relationship(ends, content)?;
             }
         }
@@ -478,7 +486,7 @@ fn rename_property(
     }
     if has_property {
         let targets = editor.targets(element)?;
-        editor.check_stays_personal([(&targets, old), (&targets, new)])?;
+        editor.check_stays_personal(element, [[old, new]], &targets)?;
         editor.put(element, content)?;
     }
     Ok(has_property)
