@@ -55,6 +55,7 @@ pub(crate) fn register(registry: &Registry<'_>) {
             );
             Ok(Answer::Rows(
                 wanted
+                    .filter(|(name, ..)| call.catalog.get(call, name).is_ok())
                     .map(|it| describe(call, &it, call.context.asks_for(0)))
                     .collect(),
             ))
