@@ -223,7 +223,7 @@ impl Answers {
         }
         answers.disabled = disabled;
         answers.edition = match found {
-            ..4 => Edition::Greedy,
+            ..4 => Edition::Pushdown,
             _ => read_edition(reader)?,
         };
         Ok(answers)
@@ -246,20 +246,8 @@ fn read_rules(reader: &mut Reader<'_>) -> Result<RuleSet, DecodeError> {
 fn read_edition(reader: &mut Reader<'_>) -> Result<Edition, DecodeError> {
     let what = "edition of the planner";
     match reader.u8(what)? {
-        0 => Ok(Edition::Greedy),
-        1 => Ok(Edition::Orders),
-        2 => Ok(Edition::Seeks),
-        3 => Ok(Edition::Ends),
-        4 => Ok(Edition::Large),
-        5 => Ok(Edition::Hubs),
-        6 => Ok(Edition::Ranges),
-        7 => Ok(Edition::Keys),
-        8 => Ok(Edition::Reports),
-        9 => Ok(Edition::Pairs),
-        10 => Ok(Edition::Conditions),
-        11 => Ok(Edition::Overlaps),
-        12 => Ok(Edition::Hierarchies),
-        13 => Ok(Edition::Pushdown),
+        // No release has written an edition below 13.
+        ..=13 => Ok(Edition::Pushdown),
         14 => Ok(Edition::Clauses),
         found => Err(DecodeError::Unknown {
             what,
@@ -310,14 +298,14 @@ mod tests {
             ends: [((TypeId(4), true), Some(6)), ((TypeId(4), false), None)].into(),
             versions: [(Some(LabelId(0)), 90)].into(),
             alternative: None,
-            edition: Edition::Orders,
+            edition: Edition::Clauses,
             disabled: RuleSet::default(),
         };
         let bytes = answers.encode();
         assert_eq!(bytes[..6], [4, 2, 0, 0xac, 2, 1]);
         assert_eq!(
             bytes[bytes.len() - 11..],
-            [2, 4, 0, 0, 4, 1, 7, 1, 1, 90, 1]
+            [2, 4, 0, 0, 4, 1, 7, 1, 1, 90, 14]
         );
         assert_eq!(Answers::decode(&bytes).expect("answers"), answers);
         for end in 0..bytes.len() {
@@ -335,7 +323,7 @@ mod tests {
             alternative,
             ..answers.clone()
         };
-        let longer = [&[5], &bytes[1..bytes.len() - 1], &[2, 0xac, 2, 0, 1]].concat();
+        let longer = [&[5], &bytes[1..bytes.len() - 1], &[2, 0xac, 2, 0, 14]].concat();
         assert_eq!(other.encode(), longer);
         assert_eq!(Answers::decode(&longer).expect("answers"), other);
 
@@ -353,7 +341,7 @@ mod tests {
             Answers::decode(&[&[format], &bytes[1..bytes.len() - less]].concat()).expect("answers")
         };
         let mut answers = Answers {
-            edition: Edition::Greedy,
+            edition: Edition::Pushdown,
             ..answers
         };
         assert_eq!(older(3, 1), answers);

@@ -216,12 +216,10 @@ pub(super) fn operate(
             all,
             each,
             whole,
-            weighs_ends,
             shares_ends,
         } => {
             let search = shortest::Search {
                 shares_ends: *shares_ends,
-                weighs_ends: *weighs_ends,
                 walk,
                 relationships: *relationships,
                 range: variable_length::Range {
@@ -236,14 +234,12 @@ pub(super) fn operate(
         }
         Operator::ExpandPath {
             walk,
-            weighs_ends,
             program,
             relationships,
             reversed,
             ends_only,
         } => {
             let paths = quantified::Paths {
-                weighs_ends: *weighs_ends,
                 only_ends: *ends_only,
                 walk,
                 program,

@@ -12,7 +12,6 @@ use crate::plan::path_program::{Hop, PathProgram, Select};
 use crate::plan::schema::{ASSUMED_RELATIONSHIPS_OF_TYPE, Schema};
 use crate::plan::slots::SlotSet;
 use crate::plan::visit::children;
-use crate::rules::Edition;
 
 /// A scan is taken to cost at least this, though it may find nothing now: plans are kept while the
 /// graph grows, and a seek that would have been as good then is better later.
@@ -186,10 +185,7 @@ pub fn repeated(
     let max = max
         .unwrap_or(u32::MAX)
         .min(min.saturating_add(DEPTH_ESTIMATED_MAX));
-    let onward = match schema.edition() >= Edition::Hierarchies {
-        true => forth.min(back()),
-        false => forth,
-    };
+    let onward = forth.min(back());
     let of_length = |steps: u32| match steps.min(DEPTH_ESTIMATED_MAX * 2) as i32 {
         steps @ 1.. if onward < forth => forth * onward.powi(steps - 1),
         steps => forth.powi(steps),
@@ -199,7 +195,6 @@ pub fn repeated(
 
 /// How many matches of a path program one row is estimated to find, from the first node or else from the last.
 pub fn program_fan_out(program: &PathProgram, schema: &dyn Schema, is_reversed: bool) -> f64 {
-    let is_reversed = is_reversed && schema.edition() >= Edition::Hierarchies;
     let mut found = 1.0;
     for segment in &program.segments {
         let kept: f64 = segment.tests.iter().map(keeps).product();

@@ -619,8 +619,6 @@ pub enum Operator {
         each: Vec<Each>,
         /// What only the whole path can tell. The shortest path that meets it is the result.
         whole: Option<Box<WholePath>>,
-        /// Whether a search from both ends weighs them by their degrees.
-        weighs_ends: bool,
         /// Whether rows share the search from an end that they have in common.
         shares_ends: bool,
     },
@@ -630,8 +628,6 @@ pub enum Operator {
     ExpandPath {
         /// From and to, and what is not to be used again.
         walk: Walk,
-        /// Whether a search from both ends weighs them by their degrees.
-        weighs_ends: bool,
         /// What to find.
         program: Box<PathProgram>,
         /// All relationships of a match, in the order of the pattern as written.

@@ -53,93 +53,93 @@ macro_rules! rules {
 
 rules! {
     planner {
-        PredicatePushdown "predicate_pushdown" Greedy
+        PredicatePushdown "predicate_pushdown" Pushdown
             "Moves a predicate of a later clause into the `MATCH` that it restricts, where an index can serve it.";
         PredicateNormalization "predicate_normalization" Pushdown
             "Rewrites `startNode(r).k = 1` and `1 IN [a.k, b.k]` into forms that an index can serve.";
-        JoinOrder "join_order" Greedy
+        JoinOrder "join_order" Pushdown
             "Chooses by estimated cost where a pattern starts and how it goes on. Without it, the written order is used.";
-        JoinEnumeration "join_enumeration" Orders
+        JoinEnumeration "join_enumeration" Pushdown
             "Searches by dynamic programming for a join order that is cheaper than the greedy one.";
-        IndexUnion "index_union" Seeks
+        IndexUnion "index_union" Pushdown
             "Finds a node that has an `OR` of predicates by a union of index seeks.";
-        OrExpansion "or_expansion" Conditions
+        OrExpansion "or_expansion" Pushdown
             "Plans a pattern once for each arm of an `OR` that names several of its elements.";
-        SemiJoinReordering "semi_join_reordering" Conditions
+        SemiJoinReordering "semi_join_reordering" Pushdown
             "Starts a `MATCH` at a selective pattern that stands in its `WHERE`.";
-        MatchMerging "match_merging" Conditions
+        MatchMerging "match_merging" Pushdown
             "Plans consecutive `MATCH` clauses as one pattern, if that is estimated to be cheaper.";
-        TopN "top_n" Greedy
+        TopN "top_n" Pushdown
             "Tells a sort the `LIMIT` that follows it, so that the sort keeps only that many rows.";
-        OrderedIndexSeek "ordered_index_seek" Seeks
+        OrderedIndexSeek "ordered_index_seek" Pushdown
             "Reads an index in place of a scan for `WHERE n.k IS NOT NULL … ORDER BY n.k LIMIT`.";
-        ConstantFolding "constant_folding" Greedy
+        ConstantFolding "constant_folding" Pushdown
             "Computes constant expressions when the plan is made.";
-        CountStore "count_store" Greedy
+        CountStore "count_store" Pushdown
             "Answers the count of a label or of a relationship type from the stored counts.";
-        GroupedCountStore "grouped_count_store" Pairs
+        GroupedCountStore "grouped_count_store" Pushdown
             "Answers counts that are grouped by label or by type from the stored counts.";
-        StartAtGroupKey "start_at_group_key" Reports
+        StartAtGroupKey "start_at_group_key" Pushdown
             "Starts a pattern over most relationships of a type at the node by which its rows are grouped.";
-        CountToDegree "count_to_degree" Greedy
+        CountToDegree "count_to_degree" Pushdown
             "Adds up the degrees of nodes where their relationships are only counted.";
-        AggregateElimination "aggregate_elimination" Greedy
+        AggregateElimination "aggregate_elimination" Pushdown
             "Replaces an aggregation whose groups have one row each by a projection.";
-        DegreeUnnesting "degree_unnesting" Reports
+        DegreeUnnesting "degree_unnesting" Pushdown
             "Replaces a `CALL` that only counts the relationships of a node by the degree of that node.";
-        FirstEntries "first_entries" Greedy
+        FirstEntries "first_entries" Pushdown
             "Keeps single values in place of a list of maps for `head(collect({…})).key`.";
-        LateProjection "late_projection" Greedy
+        LateProjection "late_projection" Pushdown
             "Computes the columns that are no sort keys after `ORDER BY … LIMIT`.";
-        RelationshipScan "relationship_scan" Reports
+        RelationshipScan "relationship_scan" Pushdown
             "Scans a relationship type in stored order if the query aggregates or sorts its properties.";
         StartAtSortKey "start_at_sort_key" Pushdown
             "Starts a pattern over most relationships of a type at the node whose index gives the order.";
-        CountStar "count_star" Greedy
+        CountStar "count_star" Pushdown
             "Replaces `count(x)` by `count(*)` if `x` cannot be null.";
-        PathLength "path_length" Large
+        PathLength "path_length" Pushdown
             "Computes `length(p)` from the relationships, without building the path.";
-        UnusedPaths "unused_paths" Seeks
+        UnusedPaths "unused_paths" Pushdown
             "Does not build a path that nothing reads.";
-        CollectLimit "collect_limit" Greedy
+        CollectLimit "collect_limit" Pushdown
             "Keeps only the first items of `collect` for `head(collect(x))` and `collect(x)[..3]`.";
-        UnusedRelationships "unused_relationships" Greedy
+        UnusedRelationships "unused_relationships" Pushdown
             "Does not put a relationship into the rows if nothing reads it.";
-        CountToExists "count_to_exists" Greedy
+        CountToExists "count_to_exists" Pushdown
             "Replaces `COUNT { … } > 0` by `EXISTS { … }`.";
-        Reachability "reachability" Greedy
+        Reachability "reachability" Pushdown
             "Finds the distinct end nodes of a variable-length pattern by breadth-first search, if duplicates are dropped later.";
-        SharedPathSearch "shared_path_search" Conditions
+        SharedPathSearch "shared_path_search" Pushdown
             "Shares one search tree among the shortest paths that have an end in common.";
-        TopNPushdown "top_n_pushdown" Overlaps
+        TopNPushdown "top_n_pushdown" Pushdown
             "Moves `ORDER BY … LIMIT` before the `OPTIONAL MATCH` that adds details to the rows.";
-        AntiJoin "anti_join" Greedy
+        AntiJoin "anti_join" Pushdown
             "Replaces `OPTIONAL MATCH … WHERE x IS NULL` by `NOT EXISTS`.";
-        LatePaths "late_paths" Seeks
+        LatePaths "late_paths" Pushdown
             "Builds a path after the filters and limits that do not need its nodes.";
-        OptionalFactorization "optional_factorization" Greedy
+        OptionalFactorization "optional_factorization" Pushdown
             "Avoids the cross product of `OPTIONAL MATCH` clauses before aggregates that ignore duplicates.";
-        TopNFilter "top_n_filter" Greedy
+        TopNFilter "top_n_filter" Pushdown
             "Drops rows that cannot pass a later `ORDER BY … LIMIT` before they are expanded or grouped.";
-        GroupByUniqueKey "group_by_unique_key" Greedy
+        GroupByUniqueKey "group_by_unique_key" Pushdown
             "Groups by a node in place of its properties if one of them is unique.";
-        StreamingAggregation "streaming_aggregation" Greedy
+        StreamingAggregation "streaming_aggregation" Pushdown
             "Emits a group as soon as it is complete if the rows arrive in the order of a grouping key.";
-        SkipPushdown "skip_pushdown" Greedy
+        SkipPushdown "skip_pushdown" Pushdown
             "Moves `SKIP` before the projections that follow a sort.";
-        SortElimination "sort_elimination" Greedy
+        SortElimination "sort_elimination" Pushdown
             "Removes `ORDER BY id(n)` with a `LIMIT` after the scan of `n`, which has that order.";
-        PatternFactorization "pattern_factorization" Greedy
+        PatternFactorization "pattern_factorization" Pushdown
             "Avoids the cross product of the parts of a pattern before an operator that ignores duplicates.";
-        CountSubtraction "count_subtraction" Greedy
+        CountSubtraction "count_subtraction" Pushdown
             "Counts the other neighbours of a hub as all of its neighbours less the row's own matches.";
-        SubqueryLimit "subquery_limit" Greedy
+        SubqueryLimit "subquery_limit" Pushdown
             "Adds a `LIMIT` to a `COLLECT` subquery or pattern comprehension of which only the first items are read.";
-        CountLimit "count_limit" Greedy
+        CountLimit "count_limit" Pushdown
             "Stops a search for paths at the first match if its count is only compared with 0.";
-        CountPushdown "count_pushdown" Greedy
+        CountPushdown "count_pushdown" Pushdown
             "Counts the matches of a branch of a pattern once for each node, if an aggregation reads nothing else of that branch.";
-        EagerAggregation "eager_aggregation" Greedy
+        EagerAggregation "eager_aggregation" Pushdown
             "Merges the rows that have reached the same nodes before a pattern goes on, if only an aggregation or `DISTINCT` follows.";
     }
     executor {

@@ -1,6 +1,6 @@
 //! Statements as long as programs write them.
 
-use retrograph_engine::{CancelToken, Edition, QueryError, RunOptions};
+use retrograph_engine::{CancelToken, QueryError, RunOptions};
 
 use super::Runner;
 
@@ -92,11 +92,6 @@ fn a_large_pattern_begins_at_its_seeks() {
             (runner.rows(&format!("RETURN {id}")), 1)
         );
     }
-    let text = format!(
-        "MATCH (a){}-->(:P {{id: 60}}) RETURN a.id LIMIT 1",
-        hops(50)
-    );
-    assert_eq!(runner.most_rows_by(Edition::Ends, &text), 1);
 }
 
 #[test]

@@ -19,7 +19,7 @@ use self::conditions::{
 use super::Binder;
 use super::scope::Scope;
 use super::syntax::{contains_aggregate, mentions};
-use crate::rules::{Edition, Rule};
+use crate::rules::Rule;
 
 /// A condition is carried over so many clauses at most.
 const CLAUSES_MAX: usize = 16;
@@ -38,7 +38,7 @@ impl Binder<'_> {
     pub(super) fn reach(&self) -> Reach {
         if !self.rules.allows(Rule::PredicatePushdown) || self.range.is_some() {
             Reach::Nowhere
-        } else if self.schema.edition() < Edition::Pushdown || self.validates {
+        } else if self.validates {
             Reach::NextClause
         } else {
             Reach::Far

@@ -12,7 +12,6 @@ use crate::plan::schema::RowsInfo;
 use crate::plan::slots::expression_reads;
 use crate::plan::time_range::{Sought, SoughtBy};
 use crate::plan::{Expression, Slot};
-use crate::rules::Edition;
 
 impl Order<'_, '_, '_> {
     /// About how many versions of nodes a start has to look at, and what it is sought by.
@@ -46,9 +45,6 @@ impl Order<'_, '_, '_> {
                     })
                 })
         };
-        if self.binder.schema.edition() < Edition::Ranges {
-            return by_index(false).next();
-        }
         let by_id = |slot, by| {
             self.tests()
                 .filter_map(move |test| ids_of(test, slot, &self.known))
@@ -80,9 +76,6 @@ impl Order<'_, '_, '_> {
     /// The seek that finds the fewest by an index on several of its properties or on its relationships, and about how many.
     fn by_rows(&self, node: &PatternNode) -> Option<(u64, Sought)> {
         let schema = self.binder.schema;
-        if schema.edition() < Edition::Keys {
-            return None;
-        }
         let labels = node
             .labels
             .iter()

@@ -100,23 +100,17 @@ impl Solver<'_> {
             let shares = others.map(|label| self.end_keeps(part, other_end(part, slot), label));
             keeps = (keeps / shares.fold(1.0, f64::min).max(f64::MIN_POSITIVE)).min(1.0);
         }
-        match self.setting.schema.edition() >= Edition::Orders {
-            true => keeps.max(cost::LABEL_KEEPS_MIN),
-            false => keeps,
-        }
+        keeps.max(cost::LABEL_KEEPS_MIN)
     }
 
     /// The part of the relationships of a part of the pattern that have a node with a label in this place.
     fn end_keeps(&self, part: &PatternRelationship, slot: Slot, label: &LabelToken) -> f64 {
         let schema = self.setting.schema;
-        let has_ends = match part.length {
-            Length::One => true,
-            Length::Variable { .. } => schema.edition() >= Edition::Orders,
-            _ => false,
-        };
-        match has_ends {
-            true => cost::end_keeps(schema, &part.types, starts_at(part, slot), label),
-            false => cost::label_keeps(schema, label),
+        match part.length {
+            Length::One | Length::Variable { .. } => {
+                cost::end_keeps(schema, &part.types, starts_at(part, slot), label)
+            }
+            _ => cost::label_keeps(schema, label),
         }
     }
 
@@ -158,13 +152,10 @@ impl Solver<'_> {
     /// What it costs to look from one node for another: one relationship is looked up, a trail has to be searched for. The
     /// distances to its end guide that search, so it costs by the side that has fewer.
     fn search_cost(&self, part: &PatternRelationship, from: Slot) -> f64 {
-        let is_guided = self.setting.schema.edition() >= Edition::Hierarchies;
         let fan_out = |end| self.fan_out(part, end);
         match part.length {
             Length::One => 1.0,
-            Length::Variable { .. } if is_guided => {
-                1.0 + fan_out(part.left).min(fan_out(part.right)) / 2.0
-            }
+            Length::Variable { .. } => 1.0 + fan_out(part.left).min(fan_out(part.right)) / 2.0,
             _ => 1.0 + fan_out(from) / 2.0,
         }
     }
@@ -178,7 +169,6 @@ impl Solver<'_> {
         };
         matches!(part.length, Length::Variable { .. })
             && self.setting.weighs(Rule::JoinOrder)
-            && self.setting.schema.edition() >= Edition::Hierarchies
             && self.fan_out(part, part.left) > TURNING_GAIN_MIN * self.fan_out(part, part.right)
             && !has_conditions()
     }

@@ -2,16 +2,14 @@
 //! the starts are ranked once, by what their first step costs.
 
 use super::{Move, Solver};
-use crate::rules::{Edition, Rule};
+use crate::rules::Rule;
 
 /// A pattern with more nodes is large.
 const NODES_MAX: usize = 48;
 
 impl Solver<'_> {
     pub(super) fn is_large(&self) -> bool {
-        self.graph.nodes.len() > NODES_MAX
-            && self.setting.weighs(Rule::JoinOrder)
-            && self.setting.schema.edition() >= Edition::Large
+        self.graph.nodes.len() > NODES_MAX && self.setting.weighs(Rule::JoinOrder)
     }
 
     /// The starts of a large pattern, the cheapest first; none of another.

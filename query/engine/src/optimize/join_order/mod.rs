@@ -195,9 +195,7 @@ impl<'a> Solver<'a> {
 
     fn push(&mut self, operator: Operator) {
         // Behind an estimate of no rows every step would be free, however wrong it is.
-        if self.setting.schema.edition() >= Edition::Orders {
-            self.rows = self.rows.max(1.0);
-        }
+        self.rows = self.rows.max(1.0);
         let clause = self.setting.clause;
         self.steps.push(Step {
             operator,
@@ -731,7 +729,6 @@ impl<'a> Solver<'a> {
                 ends_only: false,
             },
             Length::Shortest { min, max, all } => Operator::ShortestPath {
-                weighs_ends: self.setting.schema.edition() >= Edition::Hubs,
                 shares_ends: false,
                 walk,
                 relationships: part.slot,
@@ -750,7 +747,6 @@ impl<'a> Solver<'a> {
                 };
                 self.bound.extend(program.outputs());
                 Operator::ExpandPath {
-                    weighs_ends: self.setting.schema.edition() >= Edition::Hubs,
                     walk,
                     program: program.clone(),
                     relationships: Some(part.slot),

@@ -13,7 +13,7 @@ use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::operator::{Ids, Operator, Pipeline, Seek, Step};
 use crate::plan::purity::{is_movable_test, is_steady};
 use crate::plan::slots::expression_reads;
-use crate::rules::{Edition, Rule};
+use crate::rules::Rule;
 
 /// An OR of more arms is left to a filter: each branch of a union tests all arms before its own.
 const ARMS_MAX: usize = 32;
@@ -32,7 +32,7 @@ impl Solver<'_> {
     pub(super) fn access(&self, node: &PatternNode) -> Access {
         let schema = self.setting.schema;
         let mut best = index_selection::best(schema, node, &self.candidates());
-        if !self.setting.weighs(Rule::JoinOrder) || schema.edition() < Edition::Seeks {
+        if !self.setting.weighs(Rule::JoinOrder) {
             return best;
         }
         let is_joined = self.is_joined(node.slot);
@@ -80,10 +80,7 @@ impl Solver<'_> {
     /// Its access, or `node IN list`: however long the list is, it beats a scan.
     fn access_or_list(&self, node: &PatternNode) -> Access {
         let best = self.access(node);
-        if best.is_seek
-            || !self.setting.weighs(Rule::JoinOrder)
-            || self.setting.schema.edition() < Edition::Seeks
-        {
+        if best.is_seek || !self.setting.weighs(Rule::JoinOrder) {
             return best;
         }
         self.listed(node.slot).map_or(best, |(ids, place)| {
@@ -93,9 +90,7 @@ impl Solver<'_> {
 
     /// What it costs at least to begin another part of the pattern for all rows, if one is left.
     pub(super) fn next_start_cost(&self) -> f64 {
-        if self.setting.schema.edition() < Edition::Ends
-            || self.graph.nodes.len() > WEIGHED_NODES_MAX
-        {
+        if self.graph.nodes.len() > WEIGHED_NODES_MAX {
             return 0.0;
         }
         let left = self
@@ -133,10 +128,7 @@ impl Solver<'_> {
     /// Whether a seek would pair each node of one list with each of another, where one step leads there. No estimate says how
     /// long the lists are, and that walk takes no more than the relationships of the first.
     pub(super) fn pairs_lists(&self, node: Slot, access: &Access) -> bool {
-        self.setting.schema.edition() >= Edition::Seeks
-            && access.is_of_unknown_list()
-            && self.has_sought_list
-            && self.connecting(node) <= 1.0
+        access.is_of_unknown_list() && self.has_sought_list && self.connecting(node) <= 1.0
     }
 
     /// The open predicates that wait for nothing but a node.
@@ -181,9 +173,7 @@ impl Solver<'_> {
             }
         };
         let overlaps = |at: usize| Overlap::of(&[node].into(), &predicates[at].expression);
-        self.setting.schema.edition() >= Edition::Overlaps
-            && self.testing(node).all(is_safe)
-            && self.testing(node).find_map(overlaps).is_some()
+        self.testing(node).all(is_safe) && self.testing(node).find_map(overlaps).is_some()
     }
 
     /// A branch for each arm of a predicate, if that is an OR which no other one has to guard.

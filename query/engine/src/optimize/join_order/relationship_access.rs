@@ -9,7 +9,7 @@ use crate::optimize::{composite_index_selection, cost, index_selection};
 use crate::plan::composite_seek::RowsOf;
 use crate::plan::expression::{Comparison, Expression, Slot};
 use crate::plan::operator::{Found, FoundRelationship, Ids, Operator, SeekRows};
-use crate::rules::{Edition, Rule};
+use crate::rules::Rule;
 
 /// How many relationships a demand on ids is taken to find.
 const IDS_ESTIMATED: f64 = 1.0;
@@ -48,8 +48,7 @@ impl Solver<'_> {
                 index_selection::ids_of(&predicate.expression, slot, &self.bound)
             })
             .or_else(|| {
-                let takes_lists = self.setting.weighs(Rule::JoinOrder)
-                    && self.setting.schema.edition() >= Edition::Ends;
+                let takes_lists = self.setting.weighs(Rule::JoinOrder);
                 self.listed(slot)
                     .filter(|_| takes_lists)
                     .map(|(ids, _)| ids)

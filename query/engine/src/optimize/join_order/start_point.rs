@@ -12,7 +12,7 @@ use crate::plan::expression::{Expression, LabelToken, Slot, TypeToken};
 use crate::plan::operator::{Operator, Pipeline, Step, Walk};
 use crate::plan::schema::Schema;
 use crate::plan::visit;
-use crate::rules::{Edition, Rule, Rules};
+use crate::rules::{Rule, Rules};
 
 /// The part of the relationships that a walk has to find at least.
 const FOUND_MIN: f64 = 0.5;
@@ -105,7 +105,7 @@ impl Pattern {
     }
 
     /// Whether the steps behind it group its rows by both ends, or drop duplicates so. There are about as many groups as rows then.
-    fn is_grouped_by_ends(&self, steps: &[Step], schema: &dyn Schema) -> bool {
+    fn is_grouped_by_ends(&self, steps: &[Step]) -> bool {
         let mut operators = steps[self.behind..].iter().map(|step| &step.operator);
         let grouping = operators.find(|operator| !matches!(operator, Operator::Project(_)));
         let is_key = |end: &End| match grouping {
@@ -115,7 +115,7 @@ impl Pattern {
                 .any(|(_, key)| matches!(key, Expression::Slot(slot) if *slot == end.node)),
             _ => false,
         };
-        schema.edition() >= Edition::Pairs && self.ends.iter().all(is_key)
+        self.ends.iter().all(is_key)
     }
 
     /// Makes it a scan of so many nodes of one end, and a walk from there.
@@ -173,7 +173,7 @@ pub(crate) fn begin_at_groups(pipeline: &mut Pipeline, schema: &dyn Schema, rule
         return;
     };
     let behind = &pipeline.steps[pattern.behind..];
-    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps, schema);
+    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps);
     let ways = Direction::ALL.into_iter().filter_map(|direction| {
         let [from, to] = [direction, direction.reverse()].map(|at| &pattern.ends[at as usize]);
         let is_counted = only_count(behind, from.node, &[to.node, pattern.relationship], false);
@@ -231,7 +231,7 @@ pub(crate) fn scan_relationships(pipeline: &mut Pipeline, schema: &dyn Schema, r
     let Some(pattern) = Pattern::of(&pipeline.steps, schema) else {
         return;
     };
-    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps, schema);
+    let is_paired = pattern.is_grouped_by_ends(&pipeline.steps);
     let behind = &mut pipeline.steps[pattern.behind..];
     if is_paired
         || pattern.from.is_none()

@@ -24,12 +24,10 @@ pub(crate) fn mark(plan: &mut Plan, rules: &Rules) {
         true => subqueries_ends_only(&mut plan.pipeline, rules),
         false => exists_ends_only(&mut plan.pipeline, rules),
     }
-    if rules.edition >= Edition::Ends {
-        each_pipeline(&mut plan.pipeline, &mut |pipeline| {
-            least_lengths(pipeline, None, rules);
-            split_walks(pipeline, &mut plan.slot_names, rules);
-        });
-    }
+    each_pipeline(&mut plan.pipeline, &mut |pipeline| {
+        least_lengths(pipeline, None, rules);
+        split_walks(pipeline, &mut plan.slot_names, rules);
+    });
 }
 
 /// Marks the variable-length walks whose duplicates a later step drops: between the two stand only
@@ -38,9 +36,7 @@ fn ends_only(pipeline: &mut Pipeline, mut drops_duplicates: bool, rules: &Rules)
     for step in pipeline.steps.iter_mut().rev() {
         if drops_duplicates {
             match &mut step.operator {
-                Operator::Optional { inner, .. } | Operator::Apply { inner, .. }
-                    if rules.edition >= Edition::Seeks =>
-                {
+                Operator::Optional { inner, .. } | Operator::Apply { inner, .. } => {
                     ends_only(inner, true, rules);
                 }
                 Operator::Union(branches) | Operator::Fork(branches)
@@ -118,7 +114,7 @@ fn mark_walk(operator: &mut Operator, rules: &Rules, takes_shortest: impl Fn(Slo
             ends_only,
             program,
             ..
-        } if rules.edition >= Edition::Ends => {
+        } => {
             *ends_only |=
                 relationships.is_none_or(takes_shortest) && program.is_reached_by_shortest_walks();
             *ends_only
@@ -214,12 +210,7 @@ fn split_walk(
     let is_within = |lengths| max.is_some_and(|max| max.saturating_sub(*min) < lengths);
     // Distances guide the trails to a known end, and few are in vain unless they are long. They would guide neither the
     // first relationships nor a breadth-first search with conditions.
-    let is_better_split = || {
-        rules.edition >= Edition::Hierarchies
-            && *min == 2
-            && each.is_empty()
-            && !is_within(GUIDED_LENGTHS)
-    };
+    let is_better_split = || *min == 2 && each.is_empty() && !is_within(GUIDED_LENGTHS);
     if is_within(2) || walk.into && !is_better_split() {
         return None;
     }

@@ -7,7 +7,7 @@ use crate::plan::determinism;
 use crate::plan::expression::{Expression, Projection, Slot};
 use crate::plan::operator::{Operator, Pipeline, Step};
 use crate::plan::slots::{SlotSet, expression_reads, may_raise};
-use crate::rules::{Edition, Rule, Rules};
+use crate::rules::{Rule, Rules};
 
 /// Moves what a projection computes behind the ORDER BY with a LIMIT that follows it, as far as its keys do not need it.
 /// What would fail in a row that the limit drops then does not, as in Neo4j.
@@ -16,7 +16,7 @@ pub(crate) fn pipeline(pipeline: &mut Pipeline, rules: &Rules) {
     let mut at = 0;
     while at + 1 < pipeline.steps.len() {
         note_elements(&pipeline.steps[at].operator, &mut elements);
-        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements, rules.edition) {
+        if let Some(late) = take_late(&mut pipeline.steps[at..at + 2], &elements) {
             rules.note(Rule::LateProjection);
             pipeline.steps.insert(at + 2, late);
             let is_empty = matches!(&pipeline.steps[at].operator, Operator::Project(items) if items.is_empty());
@@ -50,7 +50,7 @@ pub(crate) fn skip_first(pipeline: &mut Pipeline, rules: &Rules) {
     }
 }
 
-fn take_late(steps: &mut [Step], elements: &SlotSet, edition: Edition) -> Option<Step> {
+fn take_late(steps: &mut [Step], elements: &SlotSet) -> Option<Step> {
     let [projection, sort] = steps else {
         return None;
     };
@@ -66,7 +66,7 @@ fn take_late(steps: &mut [Step], elements: &SlotSet, edition: Edition) -> Option
     else {
         return None;
     };
-    for key in keys.iter_mut().filter(|_| edition >= Edition::Conditions) {
+    for key in keys.iter_mut() {
         if let Some(entry) = entry_of(&key.expression, items)
             && !may_raise(&entry, elements)
         {

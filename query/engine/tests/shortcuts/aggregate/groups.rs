@@ -1,6 +1,6 @@
 //! Groups whose rows come node by node are not held until the end, and keys of a node are computed once for it.
 
-use retrograph_engine::{Edition, QueryError, RunOptions};
+use retrograph_engine::{QueryError, RunOptions};
 
 use crate::shortcuts::Runner;
 
@@ -128,9 +128,6 @@ fn pairs_of_ends_take_the_memory_of_few_nodes() {
             matches!(refused, Err(QueryError::OutOfMemory { .. })),
             "{plain}"
         );
-        // The rows of an old receipt come in the order of then.
-        let before = runner.profile_by(Edition::Reports, &ordered).plan.unwrap();
-        assert!(before.contains("ScanRelationships"), "{before}");
     }
 }
 

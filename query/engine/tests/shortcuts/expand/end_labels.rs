@@ -1,6 +1,6 @@
 //! Labels of ends that are not tested because all relationships have them, and degrees by the label of the other end.
 
-use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
+use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::ids::{Direction, NodeId};
 use retrograph_graph::{BLOCK_IDS, EndCheck, Isolation, Sequence};
 
@@ -240,10 +240,5 @@ fn the_spelling_of_a_report_does_not_decide_its_plan() {
     ] {
         let plan = runner.plan(text);
         assert!(plan.contains(operator), "{plan}");
-    }
-    // Receipts of earlier programs have their rows in the order of that plan.
-    for text in [sorted, by_end] {
-        let plan = runner.profile_by(Edition::Keys, text).plan.unwrap();
-        assert!(plan.contains("Expand"), "{plan}");
     }
 }

@@ -1,6 +1,6 @@
 //! Hash joins.
 
-use retrograph_engine::{Edition, RunOptions};
+use retrograph_engine::RunOptions;
 use retrograph_graph::ImageOptions;
 
 use crate::shortcuts::{Runner, most_reads, most_rows};
@@ -434,13 +434,12 @@ fn a_join_by_lists_follows_own_writes() {
 }
 
 #[test]
-fn duplicates_by_either_key_are_joined_but_not_for_earlier_receipts() {
+fn duplicates_by_either_key_are_joined() {
     let runner = Runner::new(&["CREATE INDEX FOR (n:N) ON (n.i)", NODES[0]]);
     let text =
         "MATCH (a:N), (b:N) WHERE a.i < b.i AND (a.s = b.s OR a.k = b.k) RETURN collect(a.i)";
-    let [before, now] =
-        [Edition::Conditions, Edition::Overlaps].map(|edition| runner.most_rows_by(edition, text));
-    assert!(before == 299 * 150 && now < 8_000, "{before} {now}");
+    let most = runner.profile(text).1;
+    assert!(most < 8_000, "{most}");
 }
 
 #[test]

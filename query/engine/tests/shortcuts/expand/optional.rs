@@ -1,7 +1,7 @@
 //! OPTIONAL MATCH clauses that multiply their rows, and those that add to the first rows of an order.
 
 use rand::prelude::*;
-use retrograph_engine::{Edition, Rule, RunOptions};
+use retrograph_engine::{Rule, RunOptions};
 
 use crate::shortcuts::Runner;
 
@@ -115,12 +115,10 @@ fn rows_of_a_subquery_are_not_taken_for_those_of_another_row() {
 }
 
 #[test]
-fn a_page_is_chosen_before_its_details_but_not_for_earlier_receipts() {
+fn a_page_is_chosen_before_its_details() {
     let runner = graph();
     let text = "MATCH (a:N) OPTIONAL MATCH (a)--(b) WITH a, collect(b.i) AS all RETURN a.i, all ORDER BY a.i LIMIT 2";
-    let [before, now] =
-        [Edition::Conditions, Edition::Overlaps].map(|edition| runner.most_rows_by(edition, text));
-    assert!(before > 1_000 && now == 60, "{before} {now}");
+    assert_eq!(runner.profile(text).1, 60);
 }
 
 #[test]

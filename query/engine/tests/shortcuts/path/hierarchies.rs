@@ -1,7 +1,6 @@
 //! Walks up and down trees.
 
 use rand::prelude::*;
-use retrograph_engine::Edition;
 
 use crate::shortcuts::Runner;
 
@@ -46,8 +45,6 @@ fn what_is_below_one_node_is_found_from_that_node() {
             assert!(most < 100, "{text}: {most}");
         }
     }
-    let text = "MATCH (:Folder {k: 20})<-[:IN*]-(d:Document) RETURN collect(d.k)";
-    assert!(runner.most_rows_by(Edition::Overlaps, text) >= DOCUMENTS);
 }
 
 #[test]
@@ -104,8 +101,6 @@ fn whether_a_longer_way_leads_to_a_node_is_told_without_all_trails() {
     let (rows, passed) = runner.search(text);
     assert_eq!(rows, runner.rows("RETURN [0]"));
     assert!(passed < 1_000, "{passed}");
-    let before = crate::shortcuts::passed(&runner.profile_by(Edition::Overlaps, text));
-    assert!(before > 30_000, "{before}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Searches for the shortest paths, and for one path to each end.
 
 use rand::prelude::*;
-use retrograph_engine::{Edition, QueryError, RunOptions};
+use retrograph_engine::{QueryError, RunOptions};
 
 use crate::shortcuts::{Runner, passed};
 
@@ -186,11 +186,6 @@ fn one_trail_to_each_end_is_less_work_but_for_receipts_of_the_edition_before() {
         );
         let [one, all] = texts.each_ref().map(|text| runner.profile(text).1);
         assert!(one * 5 < all, "{walk}: {one} and {all}");
-        assert_eq!(
-            runner.most_rows_by(Edition::Seeks, &texts[0]),
-            all,
-            "{walk}"
-        );
     }
 }
 
@@ -269,9 +264,5 @@ fn a_shortest_path_through_a_hub_passes_few_of_its_relationships() {
         let (rows, now) = runner.search(&text);
         assert_eq!(rows, runner.rows("RETURN 4"));
         assert!(now < 20, "{text}: {now}");
-        assert!(
-            passed(&runner.profile_by(Edition::Large, &text)) > 5_000,
-            "{text}"
-        );
     }
 }

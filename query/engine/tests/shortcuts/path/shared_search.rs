@@ -1,6 +1,6 @@
 //! Shortest paths of rows that have an end in common.
 
-use retrograph_engine::{Edition, RunOptions};
+use retrograph_engine::RunOptions;
 
 use crate::shortcuts::{Runner, passed};
 
@@ -95,9 +95,8 @@ fn all_rows_together_pass_little_more_than_the_graph() {
         "MATCH (a:N {i: 7}), (b:N) RETURN count(shortestPath((a)-[*0..]->(b)))",
         "MATCH (a:N) MATCH (b:N {i: 31}) CALL (a, b) { MATCH p = shortestPath((a)-[*0..]->(b)) RETURN p LIMIT 1 } RETURN count(p)",
     ] {
-        let [before, now] = [Edition::Pairs, Edition::Conditions]
-            .map(|edition| passed(&runner.profile_by(edition, text)));
-        assert!(now < 2 * 840 && 2 * now < before, "{text}: {before} {now}");
+        let (_, passed) = runner.search(text);
+        assert!(passed < 2 * 840, "{text}: {passed}");
     }
 }
 

@@ -1,7 +1,5 @@
 //! Patterns that begin where a condition says: at a pattern within it, at each arm of an OR, or in a later clause.
 
-use retrograph_engine::Edition;
-
 use crate::shortcuts::Runner;
 
 /// Some relationships are parallel, some loops, and some end at other nodes.
@@ -192,7 +190,7 @@ fn clauses_in_a_row_begin_at_the_seek_of_any() {
 }
 
 #[test]
-fn receipts_of_the_edition_before_keep_their_scans() {
+fn selective_conditions_leave_no_scan() {
     let runner = Runner::new(&GRAPH);
     for text in [
         "MATCH (a:N)-->(b:N) WHERE a.i = 7 OR b.i = 7 RETURN collect(a.i)",
@@ -200,12 +198,8 @@ fn receipts_of_the_edition_before_keep_their_scans() {
         "MATCH (a:N) MATCH (a)-->(:N {i: 7}) RETURN collect(a.i)",
         "MATCH (a:N {i: 7})-[*..6]->(b) WITH DISTINCT b MATCH (a:N) WHERE (a)-->(b) RETURN a.i LIMIT 3",
     ] {
-        let [before, now] = [Edition::Pairs, Edition::Conditions]
-            .map(|edition| runner.profile_by(edition, text).plan.unwrap());
-        assert!(
-            before.contains("ScanNodes") && !now.contains("ScanNodes"),
-            "{before} {now}"
-        );
+        let plan = runner.plan(text);
+        assert!(!plan.contains("ScanNodes"), "{plan}");
     }
 }
 

@@ -1,12 +1,14 @@
 //! Conditions in later clauses, by which a pattern is looked for.
 
 use rand::prelude::*;
-use retrograph_engine::{Collected, Edition, Parameters, RunOptions};
+use retrograph_engine::{Collected, Parameters, Rule, RunOptions};
 use retrograph_graph::value::Value;
 
 use crate::shortcuts::{Rows, Runner};
 
 const PEOPLE: u64 = 1_000;
+
+const PUSHDOWN: [Rule; 2] = [Rule::PredicatePushdown, Rule::PredicateNormalization];
 
 /// People with up to three firms each, of which there are a hundred.
 fn register() -> Runner {
@@ -56,10 +58,7 @@ fn an_index_serves_a_condition_of_a_later_clause() {
         assert_eq!(Ok(rows), outcome(&runner, text, true), "{text}");
         let text = &(text.replace('§', "") + " SKIP 0");
         assert!(runner.profile(text).1 < 50, "{}", runner.plan(text));
-        assert!(
-            runner.most_rows_by(Edition::Hierarchies, text) >= 100,
-            "{text}"
-        );
+        assert!(runner.profile_without(&PUSHDOWN, text).1 >= 100, "{text}");
     }
 }
 
@@ -252,8 +251,11 @@ fn rows_are_those_of_the_clauses_one_after_the_other() {
         with_rows += usize::from(!rows.is_empty());
         assert_eq!(Ok(rows), outcome(&runner, &text, true), "{text}");
         let text = &(text.replace('§', "") + " SKIP 0");
-        let plans = [Edition::Hierarchies, Edition::Pushdown].map(|edition| {
-            let plan = runner.profile_by(edition, text).plan.unwrap();
+        let plans = [&PUSHDOWN[..], &[]].map(|disabled| {
+            runner
+                .engine
+                .disable_rules(disabled.iter().copied().collect());
+            let plan = runner.plan(text);
             let names = plan.lines().filter_map(|it| it.split_whitespace().next());
             Vec::from_iter(names.map(str::to_owned))
         });

@@ -1,6 +1,6 @@
 //! Indexes for the first rows of an order, and for OR.
 
-use retrograph_engine::{Edition, RunOptions};
+use retrograph_engine::RunOptions;
 
 use crate::shortcuts::Runner;
 
@@ -84,15 +84,13 @@ fn the_arms_of_an_or_are_sought_and_find_each_node_once() {
 }
 
 #[test]
-fn receipts_of_the_edition_before_keep_their_scans() {
+fn an_index_serves_an_or_and_the_first_rows_of_an_order() {
     let runner = Runner::new(&HISTORY);
     for text in [
         "MATCH (n:N) WHERE n.x = 8 OR n.x = 7 RETURN collect(n.i)",
         "MATCH (n:N) WHERE n.x IS NOT NULL RETURN n.i ORDER BY n.x LIMIT 1",
     ] {
-        let before = runner.profile_by(Edition::Orders, text).plan.unwrap();
-        assert!(before.contains("ScanNodes"), "{before}");
-        assert!(runner.most_rows_by(Edition::Seeks, text) <= 2_000, "{text}");
+        assert!(runner.profile(text).1 <= 2_000, "{text}");
     }
 }
 
@@ -166,39 +164,26 @@ fn a_pattern_begins_at_the_relationships_of_a_list() {
 }
 
 #[test]
-fn a_range_of_time_begins_as_its_edition_has_it() {
+fn a_range_of_time_begins_at_an_id_or_a_whole_key() {
     let runner = Runner::new(&[
         "CREATE INDEX FOR (a:A) ON (a.k)",
         "CREATE INDEX FOR (a:A) ON (a.x, a.y)",
         "CREATE INDEX FOR ()-[r:R]-() ON (r.k)",
         "UNWIND range(1, 9) AS k CREATE (:A {k: k, x: k, y: k})-[:R {k: k}]->()",
     ]);
-    for (test, first) in [
-        ("a.k = 1", Some(Edition::Greedy)),
-        ("a.k IN [1]", Some(Edition::Ranges)),
-        ("id(a) = 0", Some(Edition::Ranges)),
-        ("id(r) = 0", Some(Edition::Ranges)),
-        ("r.k = 1", Some(Edition::Keys)),
-        ("r.k IN [1]", Some(Edition::Keys)),
-        ("a.y = 1 AND 1 = a.x", Some(Edition::Keys)),
-        ("a.x = 1", None),
+    for (test, is_sought) in [
+        ("a.k = 1", true),
+        ("a.k IN [1]", true),
+        ("id(a) = 0", true),
+        ("id(r) = 0", true),
+        ("r.k = 1", true),
+        ("r.k IN [1]", true),
+        ("a.y = 1 AND 1 = a.x", true),
+        ("a.x = 1", false),
     ] {
         let text =
             format!("FOR SYSTEM_TIME ALL MATCH (a:A)-[r:R]->() WHERE {test} RETURN collect(a.k)");
-        let is_sought = |edition| {
-            runner
-                .profile_by(edition, &text)
-                .plan
-                .unwrap()
-                .contains(" BY ")
-        };
-        for edition in [Edition::Hubs, Edition::Ranges, Edition::Keys] {
-            assert_eq!(
-                is_sought(edition),
-                first.is_some_and(|first| first <= edition),
-                "{test}"
-            );
-        }
+        assert_eq!(runner.plan(&text).contains(" BY "), is_sought, "{test}");
     }
 }
 

@@ -169,21 +169,13 @@ pub(crate) fn ways<'s>(
 }
 
 /// A search from both sides; it keeps its memory from one pair of nodes to the next.
+#[derive(Default)]
 pub(crate) struct BidirectionalSearch {
-    weighs_ends: bool,
     forward: Side,
     backward: Side,
 }
 
 impl BidirectionalSearch {
-    pub(crate) fn new(weighs_ends: bool) -> Self {
-        Self {
-            weighs_ends,
-            forward: Side::default(),
-            backward: Side::default(),
-        }
-    }
-
     /// The shortest paths between two nodes. They are put together as they are drawn: a grid has more than any memory holds.
     pub(crate) fn search<'s>(
         &'s mut self,
@@ -193,7 +185,7 @@ impl BidirectionalSearch {
     ) -> Result<impl Iterator<Item = Vec<RelationshipId>> + use<'s>, QueryError> {
         let (max, wants_all, adjacent) = (wanted.max, wanted.all, wanted.adjacent);
         let (forward, backward) = (&mut self.forward, &mut self.backward);
-        let followed = adjacent.followed().filter(|_| self.weighs_ends);
+        let followed = adjacent.followed();
         forward.begin(from);
         backward.begin(to);
         let mut met = Vec::from_iter((from == to).then_some(from));

@@ -37,7 +37,6 @@ pub(crate) struct Search<'p> {
     pub(crate) relationships: Slot,
     pub(crate) range: Range,
     pub(crate) wants_all: bool,
-    pub(crate) weighs_ends: bool,
     pub(crate) shares_ends: bool,
     pub(crate) each: &'p [Each],
     pub(crate) whole: Option<&'p WholePath>,
@@ -103,7 +102,7 @@ fn search_rows(
 ) -> Result<Flow, QueryError> {
     let walk = search.walk;
     let neighbours = Neighbours::new(walk, search.each, batch, context)?;
-    let mut bidirectional = BidirectionalSearch::new(search.weighs_ends);
+    let mut bidirectional = BidirectionalSearch::default();
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let (Some(from), Some(to)) = (
             node_of(batch.column(walk.from), row)?,

@@ -40,7 +40,6 @@ pub(crate) struct Paths<'p> {
     pub(crate) program: &'p PathProgram,
     pub(crate) relationships: Option<Slot>,
     pub(crate) is_reversed: bool,
-    pub(crate) weighs_ends: bool,
     pub(crate) only_ends: bool,
 }
 
@@ -126,7 +125,7 @@ fn walk_rows<'q>(
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
     let Paths { walk, program, .. } = paths;
-    let mut bidirectional = BidirectionalSearch::new(paths.weighs_ends);
+    let mut bidirectional = BidirectionalSearch::default();
     let mut first = FirstTrails::default();
     let are_ends_enough = paths.only_ends
         && outputs
