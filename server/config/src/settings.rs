@@ -182,9 +182,6 @@ settings! {
         listen: SocketAddr = "127.0.0.1:7687", flag "listen";
         /// Where drivers are told to find the server, as HOST:PORT. Not set: where they found it.
         advertise: Option<String>, flag "advertise";
-        /// Go by a server name that begins with `Neo4j/` and has our own behind it, as the drivers and tools of
-        /// Neo4j want it. `false`: by our own name alone.
-        compatible_agent: bool = "true", flag "compatible-agent";
         /// A connection that has nothing open for this long gives its thread back.
         worker_idle: Duration = "10s", from "10ms" to "24h";
         /// What the rows may take that are kept of unread results of a transaction while its next query

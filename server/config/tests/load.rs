@@ -123,10 +123,11 @@ listen = '127.0.0.1:1'
 listen = '127.0.0.1'
 worker_idle = 10
 open_results_max = 0
-compatible_agent = 'yes'
 message_byte_max = 5
 [tsl]
 key = 'k'
+[access]
+open = 'yes'
 ";
     assert_eq!(
         problems(text),
@@ -137,9 +138,9 @@ key = 'k'
              [::1]:7687, not `127.0.0.1`",
             "r.toml:5:15: `bolt.worker_idle` is a time with its unit ms, s, m, h or d, such as \"10s\", not `10`",
             "r.toml:6:20: `bolt.open_results_max` is between 1 and 100000, not `0`",
-            "r.toml:7:20: `bolt.compatible_agent` is `true` or `false`, not `yes`",
-            "r.toml:8:1: there is no setting `bolt.message_byte_max`; did you mean `bolt.message_bytes_max`?",
-            "r.toml:9:2: there is no setting `tsl`; did you mean `tls`?",
+            "r.toml:7:1: there is no setting `bolt.message_byte_max`; did you mean `bolt.message_bytes_max`?",
+            "r.toml:8:2: there is no setting `tsl`; did you mean `tls`?",
+            "r.toml:11:8: `access.open` is `true` or `false`, not `yes`",
         ]
     );
 }

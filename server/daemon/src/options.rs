@@ -134,10 +134,7 @@ fn grpc_options(settings: &Settings) -> Option<grpc::Options> {
 fn bolt_options(settings: &Settings) -> bolt::Options {
     let (stall, driver_timeout) = (settings.server.stall, Some(settings.cluster.driver_timeout));
     let settings = &settings.bolt;
-    let mut options = bolt::Options::new(settings.listen);
-    if !settings.compatible_agent {
-        options = options.with_own_agent();
-    }
+    let options = bolt::Options::new(settings.listen);
     let limits = Limits {
         authenticated: MessageLimits {
             bytes_max: settings.message_bytes_max.size(),

@@ -37,8 +37,6 @@ pub struct Options {
     pub advertised: Option<String>,
     /// The name and version that clients are told.
     pub agent: String,
-    /// Whether `dbms.components` speaks of Neo4j too, by whose version clients decide what they may ask.
-    pub is_compatible: bool,
     /// A connection that has nothing open for this long gives its worker back.
     pub worker_idle: Duration,
     /// How much the rows of a transaction may take that are kept of unread results while its next query
@@ -64,22 +62,11 @@ impl Options {
             listen,
             advertised: None,
             agent: format!("Neo4j/{COMPATIBLE_VERSION}-retrograph-{VERSION}"),
-            is_compatible: true,
             worker_idle: Duration::from_secs(10),
             kept_bytes_max: 64 << 20,
             stall: Duration::from_secs(600),
             driver_timeout: None,
             limits: Limits::default(),
-        }
-    }
-
-    /// Goes by its own name alone, which many clients of Neo4j refuse.
-    #[must_use]
-    pub fn with_own_agent(self) -> Self {
-        Self {
-            agent: format!("Retrograph/{VERSION}"),
-            is_compatible: false,
-            ..self
         }
     }
 
@@ -90,10 +77,7 @@ impl Options {
         cluster: Option<&Arc<Cluster>>,
     ) -> Vec<Procedure> {
         let mut procedures = routing::procedures(self.advertised.as_deref(), address, cluster);
-        procedures.push(match self.is_compatible {
-            true => components("Neo4j Kernel", COMPATIBLE_VERSION),
-            false => components("Retrograph", VERSION),
-        });
+        procedures.push(components("Neo4j Kernel", COMPATIBLE_VERSION));
         procedures
     }
 }

@@ -15,40 +15,19 @@ use crate::fixture::{Client, Fixture, bolt, run};
 fn the_server_goes_by_a_name_that_drivers_of_neo4j_accept_with_its_own_behind_it() {
     let own_version = env!("CARGO_PKG_VERSION");
     let text = "CALL dbms.components() YIELD name, versions RETURN name, versions[0] AS version";
-    for (is_compatible, agent, component) in [
-        (
-            true,
-            format!("Neo4j/5.26.0-retrograph-{own_version}"),
-            ["Neo4j Kernel", "5.26.0"],
-        ),
-        (
-            false,
-            format!("Retrograph/{own_version}"),
-            ["Retrograph", own_version],
-        ),
-    ] {
-        let fixture = Fixture::with(|options| {
-            let bolt = bolt(options);
-            if !is_compatible {
-                *bolt = bolt.clone().with_own_agent();
-            }
-        });
-        let mut client = Client::connect(fixture.address, Version::new(5, 0));
-        let nobody = AuthToken {
-            scheme: "none".to_owned(),
-            ..AuthToken::default()
-        };
-        client.greet(NotificationFilter::default(), &nobody);
-        let told = client.success();
-        assert_eq!(told["server"], agent.as_str().into());
-        let tail = agent.rsplit('/').next().unwrap();
-        assert!(
-            tail.chars()
-                .all(|c| c.is_ascii_alphanumeric() || "-.".contains(c))
-        );
-        let (rows, _) = client.query(text);
-        assert_eq!(rows[0], component.map(Value::from));
-    }
+    let fixture = Fixture::with(|_| ());
+    let mut client = Client::connect(fixture.address, Version::new(5, 0));
+    let nobody = AuthToken {
+        scheme: "none".to_owned(),
+        ..AuthToken::default()
+    };
+    client.greet(NotificationFilter::default(), &nobody);
+    let agent = format!("Neo4j/5.26.0-retrograph-{own_version}");
+    assert_eq!(client.success()["server"], agent.as_str().into());
+    let is_readable = |c: char| c.is_ascii_alphanumeric() || "-.".contains(c);
+    assert!(own_version.chars().all(is_readable));
+    let (rows, _) = client.query(text);
+    assert_eq!(rows[0], ["Neo4j Kernel", "5.26.0"].map(Value::from));
 }
 
 /// A driver that has the hint guesses its database, so it has to be told which one it got.
