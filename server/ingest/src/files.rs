@@ -74,39 +74,35 @@ fn matches(form: &OsStr, name: &OsStr) -> bool {
     let (Some(form), Some(name)) = (form.to_str(), name.to_str()) else {
         return false;
     };
-    if name.starts_with('.') && !form.starts_with('.') {
-        return false;
-    }
-    let (form, name): (Vec<char>, Vec<char>) = (form.chars().collect(), name.chars().collect());
-    let (mut at, mut place) = (0, 0);
-    // Where the last star stood, and how much it has taken.
-    let mut star: Option<(usize, usize)> = None;
-    while place < name.len() {
-        match form.get(at) {
-            Some('*') => {
-                star = Some((at, place));
-                at += 1;
-            }
-            Some(&wanted) if wanted == '?' || wanted == name[place] => {
-                at += 1;
-                place += 1;
-            }
-            _ => {
-                let Some((of_star, taken)) = star else {
-                    return false;
-                };
-                star = Some((of_star, taken + 1));
-                at = of_star + 1;
-                place = taken + 1;
-            }
-        }
-    }
-    form[at..].iter().all(|&character| character == '*')
+    // Brackets stand for themselves, and two stars for no more than one.
+    let mut characters = Vec::from_iter(form.replace('[', "[[]").chars());
+    characters.dedup_by(|next, before| [*next, *before] == ['*'; 2]);
+    let options = glob::MatchOptions {
+        require_literal_leading_dot: true,
+        ..glob::MatchOptions::new()
+    };
+    let pattern = glob::Pattern::new(&String::from_iter(characters));
+    pattern.is_ok_and(|pattern| pattern.matches_with(name, options))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_stars_and_question_marks_are_wildcards() {
+        for (form, name, is_match) in [
+            ("*", "a", true),
+            ("a**", "abc", true),
+            ("**c", "abc", true),
+            ("[1]*.cs?", "[1] a.csv", true),
+            ("[1]*.csv", "1.csv", false),
+            ("*", ".a", false),
+            (".*", ".a", true),
+        ] {
+            assert_eq!(matches(form.as_ref(), name.as_ref()), is_match, "{form}");
+        }
+    }
 
     #[test]
     fn patterns_name_the_files_of_their_form() {
