@@ -21,7 +21,7 @@ const FIRST: usize = 14;
 /// For each tenant of `tenant-demand`, the busiest hour of each whole day.
 fn daily_peaks() -> Option<Vec<Vec<f64>>> {
     let data = std::env::var_os("DATA_DIR").map_or_else(
-        || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data"),
+        || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../../shared/data"),
         Into::into,
     );
     let Ok(text) = std::fs::read_to_string(data.join("tenant-demand/demand.csv")) else {
