@@ -82,6 +82,30 @@ fn every_test_file_is_part_of_a_test_program() {
     );
 }
 
+/// Cargo compiles a crate once more for its unit tests and once more for its examples, even if it has none. Crates that have none
+/// say so, and Cargo would then silently ignore the first one that somebody adds.
+#[test]
+fn a_crate_that_has_unit_tests_or_examples_runs_them() {
+    for folder in source_folders() {
+        let Some(top) = folder.ancestors().find(|above| above.ends_with("src")) else {
+            continue;
+        };
+        let manifest = fs::read_to_string(top.with_file_name("Cargo.toml")).unwrap_or_default();
+        let is_off = |key: &str| manifest.contains(&format!("\n{key} = false")) && manifest.contains("[lib]");
+        for path in entries(&folder).into_iter().filter(|path| is_rust(path)) {
+            let source = fs::read_to_string(&path).expect("the file can be read");
+            let has_tests = source.contains("#[test]") || source.contains("#[tokio::test");
+            assert!(!has_tests || !is_off("test"), "remove `test = false` for {path:?}");
+            let fences = source.lines().filter_map(|line| {
+                let comment = line.trim_start().strip_prefix("//")?;
+                comment.trim_start_matches(['/', '!', ' ']).strip_prefix("```")
+            });
+            let has_examples = fences.step_by(2).any(|language| ["", "rust", "no_run"].contains(&language));
+            assert!(!has_examples || !is_off("doctest"), "remove `doctest = false` for {path:?}");
+        }
+    }
+}
+
 #[test]
 fn history_rows_are_reached_through_one_module() {
     let is_checked = |folder: &PathBuf| {
