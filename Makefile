@@ -156,10 +156,10 @@ console-tests: test-programs #> Walk through the console with Playwright and Chr
 	tests/console/test.sh $(TARGET)/debug/retrograph
 
 query-api: test-programs #> Run a third-party client of the HTTP Query API against a server
-	scripts/test_query_api.sh $(TARGET)/debug/retrograph
+	$(call pytest,tests/query_api/test_client.py)
 
 query-api-neo4j: test-programs #> Compare the responses of the HTTP Query API with those of a real Neo4j
-	scripts/python.sh --or-skip query-api-neo4j -m tests.query_api.test_neo4j $(TARGET)/debug/retrograph
+	$(call pytest,tests/query_api/test_neo4j.py)
 
 .PHONY: tiles receipts
 tiles: test-programs #> Read a published ledger with tools of others
@@ -223,13 +223,10 @@ psi: test-programs #> Run a client of private set intersection that uses another
 
 .PHONY: duckdb spark
 duckdb: test-programs #> Have DuckDB rebuild past states from a Parquet export, and compare them with AS OF
-	REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh --or-skip duckdb -m tests.parquet.test_duckdb \
-		$(TARGET)/debug/retrograph
+	$(call pytest,tests/parquet/test_duckdb.py)
 
 spark: test-programs #> Run PageRank and connected components in Spark on a Parquet export (takes Java 25 and Maven)
-	@if ! command -v mvn >/dev/null; then scripts/skips.sh note spark "Maven is missing." "Install Maven 3.10 and Java 25, or later."; \
-	else REQUIREMENTS=examples/spark/requirements.txt scripts/python.sh --or-skip spark -m tests.parquet.test_spark \
-		$(TARGET)/debug/retrograph $(TARGET)/spark; fi
+	$(call pytest,tests/parquet/test_spark.py)
 
 .PHONY: gauntlet fuzz-saved
 fuzz-saved: setup

@@ -1,10 +1,7 @@
 """The demo case with some stated valid times, and its export, for the checks with DuckDB and Spark."""
-import json
-import pathlib
-import subprocess
-from typing import Any
 
-EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples"
+from tests.harness.program import Program, Row
+
 GRAPH = "harbor"
 
 CHANGES = """
@@ -22,21 +19,16 @@ CREATE (:Odd {name: 1, Name: 1.5, NAME: '=1+1', `a b`: [true], none: [], born: d
 class Exported:
     """A data directory whose older history is cold, and the export of its graph with the whole history."""
 
-    def __init__(self, program: str, folder: pathlib.Path) -> None:
-        self.program, self.data, self.files = program, folder / "data", folder / "export"
-        self.run("demo", "--size", "tiny")
-        self.run("query", GRAPH, CHANGES)
-        self.run("retention", "set", GRAPH, "--hot", "1d", "--store", (folder / "cold").as_uri())
-        self.run("tier", "run", GRAPH)
-        self.run("export", GRAPH, "--format", "parquet", "--history", "--to", str(self.files))
+    def __init__(self, program: Program) -> None:
+        self.program, self.files = program, program.folder / "export"
+        program.run("demo --size tiny")
+        program.run(f"query {GRAPH}", CHANGES)
+        program.run(f"retention set {GRAPH} --hot 1d --store", (program.folder / "cold").as_uri())
+        program.run(f"tier run {GRAPH}")
+        program.run(f"export {GRAPH} --format parquet --history --to", str(self.files))
 
-    def run(self, *arguments: str) -> str:
-        done = subprocess.run([self.program, *arguments, "--data", self.data], capture_output=True, text=True, check=False)
-        assert done.returncode == 0, (arguments, done.stderr)
-        return done.stdout
-
-    def rows(self, text: str) -> list[dict[str, Any]]:
-        return [json.loads(line) for line in self.run("query", GRAPH, "--output", "json", text).splitlines()]
+    def rows(self, text: str) -> list[Row]:
+        return self.program.rows(f"query {GRAPH}", text)
 
     def commit_times(self) -> list[str]:
         rows = self.rows("CALL graph.versions() YIELD version, time RETURN toString(time) AS time ORDER BY version")

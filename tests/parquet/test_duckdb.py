@@ -1,24 +1,33 @@
-#!/usr/bin/env python3
-"""Has DuckDB rebuild past states from a Parquet export with examples/duckdb/as_of.sql, and compares them with AS OF.
-
-    REQUIREMENTS=examples/duckdb/requirements.txt scripts/python.sh -m tests.parquet.test_duckdb target/debug/retrograph
-"""
+"""Has DuckDB rebuild past states from a Parquet export with examples/duckdb/as_of.sql, and compares them with AS OF."""
 import datetime
 import json
-import pathlib
-import sys
-import tempfile
 from typing import Any
 
 import duckdb
+import pytest
 
-from .exported import EXAMPLES, GRAPH, Exported
+from tests.harness.program import ROOT
+
+from .exported import GRAPH, Exported
 
 QUERIES = {
     "nodes": "MATCH (e) RETURN id(e) AS id, labels(e) AS shape, properties(e) AS properties",
     "relationships": "MATCH (a)-[e]->(b) RETURN id(e) AS id, [id(a), type(e), id(b)] AS shape, properties(e) AS properties",
 }
 TEMPORAL = {"$date": datetime.date, "$datetime": datetime.datetime, "$localdatetime": datetime.datetime}
+
+
+@pytest.fixture(scope="module")
+def exported(shared_program):
+    return Exported(shared_program)
+
+
+@pytest.fixture
+def database():
+    with duckdb.connect(config={"autoinstall_known_extensions": False}) as connection:
+        connection.execute("SET TimeZone = 'UTC'")
+        connection.execute((ROOT / "examples/duckdb/as_of.sql").read_text())
+        yield connection
 
 
 def comparable(value: Any) -> str:
@@ -61,7 +70,7 @@ def answered(exported: Exported, table: str, known: str, valid: str | None) -> l
     return [(row["id"], shape(row["shape"]), {k: comparable(v) for k, v in row["properties"].items()}) for row in rows]
 
 
-def check_cold_files(database: Any, exported: Exported) -> None:
+def test_cold_files_agree_with_the_export(database, exported):
     """The cold files have the ended rows of the export, under the same column names."""
     files = exported.rows(f"CALL tier.files('{GRAPH}')")
     for table, columns in (("nodes", "labels, name_string, born_date"), ("relationships", "src, dst, type, since_date")):
@@ -75,10 +84,7 @@ def check_cold_files(database: Any, exported: Exported) -> None:
         assert cold and cold == ended, (table, len(cold), len(ended))
 
 
-def check(exported: Exported) -> None:
-    database = duckdb.connect(config={"autoinstall_known_extensions": False})
-    database.execute("SET TimeZone = 'UTC'")
-    database.execute((EXAMPLES / "duckdb/as_of.sql").read_text())
+def test_rebuilt_states_agree_with_as_of(database, exported):
     times = [datetime.datetime.fromisoformat(time).isoformat() for time in exported.commit_times()]
     moments: list[tuple[str, str | None]] = [(known, None) for known in (times[0], *times[100::200], *times[-4:])]
     stated = ("2024-09-01", "2026-01-07", "2026-01-10", "2300-01-01")
@@ -91,16 +97,8 @@ def check(exported: Exported) -> None:
             assert found == expected, (table, known, valid, len(found), len(expected), differing)
             states.add(repr(found))
     assert len(states) > len(moments), "the moments differ too little"
-    check_cold_files(database, exported)
-    try:
+
+
+def test_an_instant_before_the_export_is_refused(database, exported):
+    with pytest.raises(duckdb.Error, match="the export begins after"):
         rebuilt(database, exported, "nodes", "1999-01-01", None)
-    except duckdb.Error as error:
-        assert "the export begins after" in str(error), error
-    else:
-        raise AssertionError("an instant before the export was answered")
-    print(f"DuckDB {duckdb.__version__} agrees with AS OF at {len(moments)} moments")
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as folder:
-        check(Exported(sys.argv[1], pathlib.Path(folder)))

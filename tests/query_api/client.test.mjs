@@ -1,4 +1,4 @@
-// Tests the Query API with a client that was written for Neo4j. scripts/test_query_api.sh starts the server, and sets
+// Tests the Query API with a client that was written for Neo4j. test_client.py starts the server, and sets
 // QUERY_API_URL, QUERY_API_CREDENTIALS (user:password) and GRAPH.
 
 import assert from 'node:assert/strict'

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Sends the same requests to the Query APIs of Retrograph and a real Neo4j, and compares statuses, content types and bodies.
 
     -m tests.query_api.test_neo4j target/debug/retrograph
@@ -7,17 +6,15 @@ It needs Maven 3.10 and Java 25 or newer. Identifiers, times, the wording of mes
 compared (exchange.py). Any other difference fails the check unless DELIBERATE lists it, and so does a listed difference
 that no longer exists.
 """
-import argparse
 import dataclasses
 import difflib
 import json
-import pathlib
-import sys
-import tempfile
+
+from tests.harness.program import Server
 
 from . import launch
 from .cases import FORMATS, requests
-from .exchange import Answer
+from .exchange import GRAPH, Answer, Client
 
 DIFFERENCE_LINES_MAX = 30
 
@@ -92,26 +89,18 @@ def fault(theirs: Answer, ours: Answer, expected: str | None) -> str | None:
     return None
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("program", type=pathlib.Path, help="the retrograph program")
-    program = parser.parse_args().program.resolve()
-    expected = {name: outline for group in DELIBERATE.values() for name, outline in group.items()}
-    cases = requests()
-    faults = [(name, "DELIBERATE lists it, but no request has this name.") for name in expected.keys() - {c.name for c in cases}]
-    with (
-        tempfile.TemporaryDirectory() as folder,
-        launch.retrograph(program, pathlib.Path(folder)) as retrograph,
-        launch.neo4j(pathlib.Path(folder)) as neo4j,
-    ):
-        for case in cases:
-            if found := fault(neo4j.send(case), retrograph.send(case), expected.get(case.name)):
-                faults.append((case.name, found))
-    for name, found in faults:
-        print(f"== {name}\n{found}")
-    print(f"Query API: {len(cases)} requests, {len(expected)} deliberate differences, {len(faults)} faults")
-    sys.exit(1 if faults else 0)
+EXPECTED = {name: outline for group in DELIBERATE.values() for name, outline in group.items()}
 
 
-if __name__ == "__main__":
-    main()
+def test_each_deliberate_difference_names_a_request():
+    assert EXPECTED.keys() <= {case.name for case in requests()}
+
+
+def test_the_answers_differ_only_deliberately(program, subtests):
+    options = ["--graph", GRAPH, "--http-listen", "127.0.0.1:0", "--http-console"]
+    with launch.neo4j(program.folder) as neo4j, Server(program, *options) as server:
+        retrograph = Client(server.port("http"), program.credential)
+        for case in requests():
+            with subtests.test(case.name):
+                found = fault(neo4j.send(case), retrograph.send(case), EXPECTED.get(case.name))
+                assert not found, found
