@@ -137,16 +137,15 @@ leaks: setup #> Check on COUNT random queries from SEED that a restricted caller
 	$(CARGO) run --release -p retrograph-differential -- --leaks --seed $(SEED) --count $(COUNT)
 
 drivers: test-programs #> Run Neo4j's Python driver against a server
-	scripts/test_drivers.sh $(TARGET)/debug/retrograph python
+	$(call pytest,tests/drivers/test_server.py -k python6)
 
 .PHONY: drivers-cluster
 drivers-cluster: test-programs #> Run that driver through a cluster whose leader is killed
-	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph python
+	$(call pytest,tests/drivers/test_cluster.py -k python6)
 
 .PHONY: drivers-others
-drivers-others: test-programs #> Run the other drivers and tools of examples/ against a server and a cluster
-	scripts/test_drivers.sh $(TARGET)/debug/retrograph python_tools javascript go java rust
-	scripts/test_drivers_cluster.sh $(TARGET)/debug/retrograph javascript go java rust
+drivers-others: test-programs #> Run the other drivers and tools of examples/ against a server and a cluster (DRIVERS selects some)
+	$(call pytest,tests/drivers -k "$(or $(DRIVERS),not python6)")
 
 .PHONY: console console-tests query-api query-api-neo4j
 console: #> Build the console's files in server/console/dist, which the program embeds (takes Node.js)

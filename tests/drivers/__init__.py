@@ -1,0 +1,1 @@
+"""Runs the programs of examples/ with real drivers: make drivers, make drivers-cluster, make drivers-others"""
