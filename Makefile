@@ -181,13 +181,11 @@ custody: test-programs #> Open escrow with other libraries, and search all files
 
 .PHONY: gds
 gds: test-programs #> Compare gds.* through its Python client with NetworkX, and read files over HTTPS
-	REQUIREMENTS=tests/gds/requirements.txt scripts/python.sh --or-skip gds \
-		-m tests.gds $(TARGET)/debug/retrograph
+	$(call pytest,tests/gds,tests/long)
 
 .PHONY: feeds
 feeds: test-programs #> Run the reference adapters on GLEIF and ROR under DATA_DIR, and a Singer tap on PostgreSQL
-	REQUIREMENTS=tests/feeds/requirements.txt scripts/python.sh --or-skip feeds \
-		-m tests.feeds $(TARGET)/debug/retrograph
+	$(call pytest,tests/feeds,tests/long)
 
 .PHONY: releases
 releases: test-programs #> Release changes on a cluster under load, read flags with OpenFeature, plan upgrades of the stores under COMPAT_DIR, and run drills

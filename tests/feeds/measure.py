@@ -1,14 +1,19 @@
-"""Measures an adapter as `adapter init` makes it, without its rate limit, on flat JSON records."""
+"""Measures an adapter as `adapter init` makes it, without its rate limit, on flat JSON records.
+
+    scripts/python.sh -m tests.feeds.measure target/release/retrograph
+"""
+import argparse
 import os
+import pathlib
 import re
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 
-from tests.harness.program import ENVIRONMENT, Program, Row
+from tests.harness.program import ENVIRONMENT, Program, Row, workplace
 
-from .common import table, version, write
+from .graphs import table, version, write
 
 
 def records(count: int) -> Iterator[Row]:
@@ -50,3 +55,14 @@ def report(program: Program, sizes: tuple[int, ...]) -> None:
             versions.add(version(sized, "shop"))
         assert len(versions) == 1, "the second run has made a commit"
         assert table(sized, "shop", "MATCH (s:Supplier) RETURN count(s)") == [(size,)], "records are missing"
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("program", type=pathlib.Path, help="the retrograph command")
+    parser.add_argument("--records", type=int, default=100_000, metavar="N", help="measure N and 10 N records (default: 100000)")
+    options = parser.parse_args()
+    if options.records < 1:
+        parser.error("--records must be at least 1")
+    with workplace(options.program) as opened:
+        report(opened, (options.records, 10 * options.records))

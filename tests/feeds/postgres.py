@@ -7,15 +7,14 @@ import pwd
 import secrets
 import shutil
 import signal
-import socket
-import subprocess
 import tempfile
 from collections.abc import Iterator
 from typing import Any
 
 import psycopg2
 
-from tests.harness.processes import SECONDS_MAX, wait_for
+from tests.harness import tools
+from tests.harness.processes import Process, free_port
 
 # The caller's settings could name another server.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("PG", "RETROGRAPH_"))}
@@ -46,9 +45,9 @@ class Database:
 
 
 @contextlib.contextmanager
-def serving(programs: pathlib.Path) -> Iterator[Database]:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        database = Database(probe.getsockname()[1], secrets.token_hex())
+def serving() -> Iterator[Database]:
+    programs = find() or tools.skip("PostgreSQL is missing.", tools.TEST_TOOLS)
+    database = Database(free_port(), secrets.token_hex())
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         log, password = folder / "log", folder / "password"
@@ -61,13 +60,11 @@ def serving(programs: pathlib.Path) -> Iterator[Database]:
             for path in (folder, password):
                 os.chown(path, nobody.pw_uid, nobody.pw_gid)
         options = f"-D data -U {database.user} --pwfile password --auth scram-sha-256 --encoding UTF8 --no-locale --no-sync"
-        subprocess.run([programs / "initdb", *options.split()], stdout=subprocess.DEVNULL, check=True, **how)
+        tools.run(programs / "initdb", *options.split(), **how)
         options = f"-D data -F -h {database.host} -p {database.port} -c unix_socket_directories= -c timezone=UTC"
-        with log.open("w") as output, subprocess.Popen([programs / "postgres", *options.split()], stderr=output, **how) as server:
+        with Process([programs / "postgres", *options.split()], log, "ready to accept", **how) as server:
             try:
-                wait_for("PostgreSQL", lambda: "ready to accept" in log.read_text() or server.poll() is not None)
-                assert server.poll() is None, f"PostgreSQL did not start:\n{log.read_text()}"
                 yield database
             finally:
-                server.send_signal(signal.SIGINT)
-                server.wait(SECONDS_MAX)
+                # After SIGTERM, PostgreSQL would wait for its clients.
+                server.stop(signal.SIGINT)

@@ -6,7 +6,7 @@ from typing import Any
 import neo4j
 import networkx
 
-from .harness import rows
+from .connections import rows
 
 
 def weighted(graph: Any, seed: int) -> Any:

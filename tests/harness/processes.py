@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import random
 import re
+import signal
 import socket
 import subprocess
 import time
@@ -108,11 +109,11 @@ class Process:
         assert self.child
         self.child.send_signal(number)
 
-    def stop(self) -> int:
+    def stop(self, number: int = signal.SIGTERM) -> int:
         """Asks it to end, and returns its exit status."""
         assert self.child
         try:
-            self.child.terminate()
+            self.child.send_signal(number)
             return self.child.wait(SECONDS_MAX)
         finally:
             self.kill()

@@ -4,10 +4,12 @@ import gzip
 import json
 
 import neo4j
+import pytest
 
+from tests.harness.assertions import assert_equal
 from tests.harness.program import Program, Row
 
-from .harness import Report, assert_equal, connected, refused, rows
+from .connections import connected, refused, rows
 from .hosts import Answer, Host, certify, hosting
 
 BYTES_MAX = 64 * 1024
@@ -74,18 +76,18 @@ class Hosts:
     untrusted: Host
 
 
-def check_reader(driver: neo4j.Driver, reader: Reader, hosts: Hosts, report: Report) -> None:
+def check_reader(driver: neo4j.Driver, reader: Reader, hosts: Hosts, subtests: pytest.Subtests) -> None:
     listed, file = hosts.listed, Answer(reader.body)
-    with report.checking(f"{reader.name} reads a listed host, with one request"):
+    with subtests.test(f"{reader.name} reads a listed host, with one request"):
         listed.requests.clear()
         reader.reads(driver, listed.offer("/people?page=1", file))
         assert_equal(listed.requests, ["/people?page=1"])
-    with report.checking(f"{reader.name} asks for an http: URL with TLS"):
+    with subtests.test(f"{reader.name} asks for an http: URL with TLS"):
         reader.reads(driver, listed.offer("/people", file).replace("https:", "http:"))
-    with report.checking(f"{reader.name} follows redirects within the list"):
+    with subtests.test(f"{reader.name} follows redirects within the list"):
         listed.redirect("/moved", hosts.mirror.offer("/copy", file), 307)
         reader.reads(driver, listed.redirect("/old", "moved", 301))
-    with report.checking(f"{reader.name} does not connect to a host that is not listed"):
+    with subtests.test(f"{reader.name} does not connect to a host that is not listed"):
         elsewhere = hosts.unlisted.offer("/people", file)
         reader.refuses(driver, elsewhere, "import_hosts")
         for status in (301, 302, 303, 307, 308):
@@ -93,37 +95,37 @@ def check_reader(driver: neo4j.Driver, reader: Reader, hosts: Hosts, report: Rep
         hosts.mirror.redirect("/away", elsewhere.removeprefix("https:"))
         reader.refuses(driver, listed.redirect("/around", f"https://{hosts.mirror.address}/away"), "redirects.*import_hosts")
         assert_equal(hosts.unlisted.connections, 0)
-    with report.checking(f"{reader.name} gives up on a loop of redirects"):
+    with subtests.test(f"{reader.name} gives up on a loop of redirects"):
         reader.refuses(driver, listed.redirect("/loop", "/loop"), "redirects more than")
-    with report.checking(f"{reader.name} refuses a certificate of another authority"):
+    with subtests.test(f"{reader.name} refuses a certificate of another authority"):
         reader.refuses(driver, hosts.untrusted.offer("/people", file), "(?i)certificate")
         assert hosts.untrusted.connections and not hosts.untrusted.requests
     for is_chunked in (False, True):
-        with report.checking(f"{reader.name} holds a file {'in chunks ' * is_chunked}to the size limit"):
+        with subtests.test(f"{reader.name} holds a file {'in chunks ' * is_chunked}to the size limit"):
             full, large = (Answer(reader.padded(size), is_chunked=is_chunked) for size in (BYTES_MAX, BYTES_MAX + 1))
             reader.reads(driver, listed.offer("/full", full))
             reader.refuses(driver, listed.offer("/large", large), "import_bytes_max")
-    with report.checking(f"{reader.name} reads a compressed file"):
+    with subtests.test(f"{reader.name} reads a compressed file"):
         reader.reads(driver, listed.offer("/people.gz", Answer(gzip.compress(reader.body))))
-    with report.checking(f"{reader.name} reads neither an error page nor a file that breaks off"):
+    with subtests.test(f"{reader.name} reads neither an error page nor a file that breaks off"):
         reader.refuses(driver, listed.offer("/gone", Answer(reader.body, status=404)), "404")
         short = Answer(reader.body, headers={"Content-Length": str(len(reader.body) + 10)})
         reader.refuses(driver, listed.offer("/short", short), "cannot be read")
 
 
-def check(program: Program, report: Report) -> None:
+def test_queries_download_only_from_listed_hosts(program: Program, subtests: pytest.Subtests) -> None:
     authority, trusted = certify(program.folder, "trusted")
     _, foreign = certify(program.folder, "foreign")
     (program.folder / "files").mkdir()
     with hosting(trusted) as listed, hosting(trusted) as mirror, hosting(trusted) as unlisted, hosting(foreign) as untrusted:
         for title, options in {"by default": [], "with an import folder": ["--import-dir", "files"]}.items():
-            with program.serving(*options), connected(program) as driver:
+            with program.serving(*options) as server, connected(server) as driver:
                 for reader in READERS:
-                    with report.checking(f"{reader.name} reads no host {title}"):
+                    with subtests.test(f"{reader.name} reads no host {title}"):
                         reader.refuses(driver, listed.offer("/people", Answer(reader.body)), "import_hosts")
                         assert_equal(listed.connections, 0)
         options = ["--import-hosts", ",".join(host.address for host in (listed, mirror, untrusted))]
         options += ["--import-authority", str(authority), "--import-bytes-max", f"{BYTES_MAX // 1024}KiB"]
-        with program.serving(*options), connected(program) as driver:
+        with program.serving(*options) as server, connected(server) as driver:
             for reader in READERS:
-                check_reader(driver, reader, Hosts(listed, mirror, unlisted, untrusted), report)
+                check_reader(driver, reader, Hosts(listed, mirror, unlisted, untrusted), subtests)

@@ -2,9 +2,11 @@
 import shutil
 from xml.etree import ElementTree
 
+import pytest
+
 from tests.harness.program import Program
 
-from .common import ADAPTERS, licence_of, read, write
+from .graphs import ADAPTERS, licence_of, read, write
 
 LICENCE = "the licence is on the list"
 CHECKS = {
@@ -34,7 +36,8 @@ def badge(program: Program, path: str) -> list[str | None]:
     return [text.text for text in ElementTree.parse(program.folder / path).iterfind(".//{*}text")]
 
 
-def passes(program: Program, name: str) -> None:
+@pytest.mark.parametrize("name", ["gleif", "ror"])
+def test_a_reference_adapter_passes(program: Program, name: str) -> None:
     program.run(f"adapter test --junit {name}.xml --badges {name} --graph results", str(ADAPTERS / name))
     assert not failures(program, f"{name}.xml")
     assert badge(program, f"{name}/licence.svg") == ["licence declared", licence_of(name)["spdx"]]
@@ -47,7 +50,7 @@ def passes(program: Program, name: str) -> None:
     assert program.attempt(f"{verify} forged.json").returncode == 1, "the receipt also covers other results"
 
 
-def fails(program: Program) -> None:
+def test_a_broken_adapter_fails(program: Program) -> None:
     """A licence that the operator lacks and a mapping that cannot be repeated both show in the report and the badge."""
     broken = shutil.copytree(ADAPTERS / "ror", program.folder / "broken")
     with (broken / "mapping.cypher").open("a") as mapping:
@@ -58,9 +61,3 @@ def fails(program: Program) -> None:
     failed = failures(program, "broken.xml")
     assert failed == {LICENCE, "a further run changes nothing", "a killed run ends the same"}, failed
     assert badge(program, "red/contract.svg") == ["adapter contract", "failed"]
-
-
-def check(program: Program) -> None:
-    passes(program, "gleif")
-    passes(program, "ror")
-    fails(program)

@@ -1,4 +1,4 @@
-"""What the parts of the suite share."""
+"""Loads adapters into graphs, and compares the graphs with their sources."""
 import json
 import pathlib
 import tomllib
@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import Any
 
-from tests.harness.program import Program, Row
+from tests.harness.program import ROOT, Program, Row
 
-ADAPTERS = pathlib.Path(__file__).resolve().parents[2] / "adapters"
+ADAPTERS = ROOT / "adapters"
 
 
 def read(path: pathlib.Path) -> list[Row]:

@@ -1,11 +1,11 @@
 """Loads the three releases of DATA_DIR/ror as history, and compares each state and each change with the files."""
 import dataclasses
-import pathlib
 from typing import Any
 
 from tests.harness.program import Program, Row
+from tests.harness.tools import data_set
 
-from .common import check_provenance, load, read, same, table
+from .graphs import check_provenance, load, read, same, table
 
 FILES = ("2026-03-12.jsonl", "2026-04-14.jsonl", "2026-05-05.jsonl")
 TYPES = {"parent": "PART_OF", "child": "PART_OF", "successor": "SUCCEEDED_BY", "predecessor": "SUCCEEDED_BY"}
@@ -62,7 +62,8 @@ def changes(kind: str, before: Elements, after: Elements) -> list[tuple[str, str
     )
 
 
-def check(program: Program, source: pathlib.Path) -> None:
+def test_each_state_and_change_follows_the_releases(program: Program) -> None:
+    source = data_set("ror", FILES)
     versions = [0, *(load(program, "ror", source / name) for name in FILES)]
     records: list[Row] = []
     before, seen = State({}, {}), set[tuple[str, str]]()

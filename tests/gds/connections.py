@@ -1,19 +1,15 @@
-"""Connections to the server under test, and the count of checks."""
+"""Connections to the server under test, and comparisons of what it answers."""
 import contextlib
-import dataclasses
 import logging
 import math
-import pathlib
 import re
-import traceback
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 import neo4j
 from graphdatascience import GraphDataScience
 
-from tests.harness.processes import wait_for
-from tests.harness.program import Program, Row
+from tests.harness.program import Row, Server
 
 # The graph that a new server makes.
 DATABASE = "neo4j"
@@ -22,36 +18,10 @@ DATABASE = "neo4j"
 logging.getLogger("neo4j.notifications").setLevel(logging.ERROR)
 
 
-@dataclasses.dataclass
-class Report:
-    """A failed check is printed, and the others still run."""
-
-    passed: int = 0
-    failed: int = 0
-
-    @contextlib.contextmanager
-    def checking(self, name: str) -> Iterator[None]:
-        try:
-            yield
-        except Exception as error:  # noqa: BLE001
-            self.failed += 1
-            frames = traceback.extract_tb(error.__traceback__)[1:]
-            own = [frame for frame in frames if pathlib.Path(frame.filename).parent == pathlib.Path(__file__).parent]
-            print(f"FAILED {name}\n{''.join(traceback.format_list(own))}  {type(error).__name__}: {error}", flush=True)
-        else:
-            self.passed += 1
-
-
-@contextlib.contextmanager
-def connected(program: Program, credential: str | None = None) -> Iterator[neo4j.Driver]:
-    """A driver for the running server. The credential is `user:password`; without one, the administrator logs in."""
-    log = program.folder / f"{program.data}.log"
-    pattern = re.compile(r"listening on (bolt://\S+)\s")
-    wait_for("the Bolt address", lambda: bool(pattern.search(log.read_text())))
-    user, password = (credential or (program.folder / program.data / "admin.credential").read_text().strip()).split(":", 1)
-    url = pattern.findall(log.read_text())[-1]
-    with neo4j.GraphDatabase.driver(url, auth=(user, password), telemetry_disabled=True) as driver:
-        yield driver
+def connected(server: Server, credential: str | None = None) -> neo4j.Driver:
+    """The credential is `user:password`; without one, the administrator logs in."""
+    user, password = (credential or server.program.credential).split(":", 1)
+    return neo4j.GraphDatabase.driver(f"bolt://{server.address()}", auth=(user, password), telemetry_disabled=True)
 
 
 def client(driver: neo4j.Driver, database: str = DATABASE) -> GraphDataScience:
@@ -73,10 +43,6 @@ def refused(cause: str) -> Iterator[None]:
         assert re.search(cause, error.message or ""), f"expected a refusal with `{cause}`: {error}"
     else:
         raise AssertionError(f"expected a refusal with `{cause}`, but the statement succeeds")
-
-
-def assert_equal(found: object, expected: object) -> None:
-    assert found == expected, f"found {found}, expected {expected}"
 
 
 def is_close(found: float, expected: float, tolerance: float = 1e-6) -> bool:

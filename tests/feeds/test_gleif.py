@@ -1,11 +1,11 @@
 """Loads DATA_DIR/gleif, and compares what FOR VALID_TIME finds with the periods in the files."""
-import pathlib
 import shutil
 from datetime import datetime, timedelta
 
 from tests.harness.program import Program, Row
+from tests.harness.tools import data_set
 
-from .common import check_provenance, load, read, same, table, write
+from .graphs import check_provenance, load, read, same, table, write
 
 FILES = ("lei-records.jsonl", "relationship-records.jsonl", "field-modifications.jsonl")
 LINKS = "MATCH (a:Company)-[r]->(b:Company) RETURN a.lei, type(r), b.lei"
@@ -42,7 +42,8 @@ def check_periods(program: Program, records: list[Row], as_of: str = "") -> None
             same(f"what held at {moment}", found, wanted)
 
 
-def check(program: Program, source: pathlib.Path) -> None:
+def test_valid_time_follows_the_periods_of_the_files(program: Program) -> None:
+    source = data_set("gleif", FILES)
     companies, links, modifications = (read(source / name) for name in FILES)
     loaded = load(program, "gleif", source)
     names = {record["id"]: record["attributes"]["entity"]["legalName"]["name"] for record in companies}

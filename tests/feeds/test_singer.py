@@ -10,8 +10,8 @@ from typing import Any
 from tests.harness.processes import SECONDS_MAX
 from tests.harness.program import Program
 
-from .common import same, table, version
-from .postgres import ENVIRONMENT, Database
+from .graphs import same, table, version
+from .postgres import ENVIRONMENT, Database, serving
 
 TAP = (str(pathlib.Path(sys.executable).with_name("tap-postgres")), "--config", "tap.json")
 SYNC = (*TAP, "--catalog", "catalog.json")
@@ -128,7 +128,8 @@ def check_kills(program: Program, database: Database) -> None:
     assert table(program, "log", f"{count}, sum(n.id)") == database.execute("SELECT count(*), sum(id) FROM log.events")
 
 
-def check(program: Program, database: Database) -> None:
-    check_history(program, database)
-    check_pipe(program, database)
-    check_kills(program, database)
+def test_the_graph_follows_the_tables(program: Program) -> None:
+    with serving() as database:
+        check_history(program, database)
+        check_pipe(program, database)
+        check_kills(program, database)

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import networkx
+import pytest
 
-from tests.harness.program import Program
+from tests.harness.assertions import assert_equal
 
 from . import graphs
-from .harness import Report, assert_close, assert_equal, client, connected, is_close, rows
+from .connections import assert_close, client, is_close, rows
 
 GRAPHS = {"Karate": graphs.karate, "Village": graphs.villages, "Page": graphs.links}
 # How far modularity may fall below the median of NetworkX's runs. Label propagation varies much more with the order of nodes.
@@ -301,7 +302,7 @@ WITH_WEIGHTS = (
 RUNS = [*itertools.product((None, "weight"), WITH_WEIGHTS), (None, triangles), (None, clustering)]
 
 
-def check_conventions(driver: Any, report: Report) -> None:
+def test_conventions(driver: Any, subtests: pytest.Subtests) -> None:
     """Where GDS differs from NetworkX. The expected values follow from the definitions."""
 
     def stream(algorithm: str, column: str, arcs: list[tuple[int, int, int]], **settings: Any) -> Values:
@@ -316,35 +317,40 @@ def check_conventions(driver: Any, report: Report) -> None:
         return {row["key"]: row[column] for row in found}
 
     weighted = {"relationshipWeightProperty": "weight"}
-    with report.checking("betweenness counts parallel relationships as paths"):
+    with subtests.test("betweenness counts parallel relationships as paths"):
         diamond = [(0, 1, 1), (0, 1, 1), (0, 2, 1), (1, 3, 1), (2, 3, 1)]
         for settings in ({}, weighted):
             assert_close(stream("betweenness", "score", diamond, **settings), {0: 0, 1: 2 / 3, 2: 1 / 3, 3: 0})
-    with report.checking("sampled betweenness is not scaled up"):
+    with subtests.test("sampled betweenness is not scaled up"):
         # From any node of a ring of 5, the paths to the others pass 0 + 1 + 2 + 3 nodes.
         ring = [(node, (node + 1) % 5, 1) for node in range(5)]
         assert_equal(sum(stream("betweenness", "score", ring, samplingSize=2).values()), 2 * 6)
-    with report.checking("only a threshold makes wcc drop relationships"):
+    with subtests.test("only a threshold makes wcc drop relationships"):
         chain = [(0, 1, 0), (1, 2, 1)]
         assert_equal(groups(stream("wcc", "componentId", chain, **weighted)), {frozenset({0, 1, 2})})
         assert_equal(groups(stream("wcc", "componentId", chain, **weighted, threshold=0)), {frozenset({0}), frozenset({1, 2})})
-    with report.checking("Louvain stops early for maxIterations and for tolerance"):
+    with subtests.test("Louvain stops early for maxIterations and for tolerance"):
         club = [(one, other, 1) for one, other in networkx.karate_club_graph().edges]
         settled = groups(stream("louvain", "communityId", club, maxLevels=1))
         for limit in ({"maxIterations": 1}, {"tolerance": 1.0}):
             assert groups(stream("louvain", "communityId", club, maxLevels=1, **limit)) != settled, f"{limit} changes nothing"
 
 
-def check(program: Program, report: Report) -> None:
-    with program.serving(), connected(program) as driver, client(driver) as gds:
-        check_conventions(driver, report)
-        for label, make in GRAPHS.items():
-            stored = graphs.store(driver, label, make())
-            sizes = (len(stored.graph), stored.graph.to_directed().size())
-            for project, (weight, algorithm) in itertools.product((stored.native, stored.cypher), RUNS):
-                title = f"{algorithm.__name__}: {label}, {project.__name__} projection, {'with' if weight else 'without'} weights"
-                with report.checking(title):
-                    projection, made = project(gds, label)
-                    with projection:
-                        assert_equal((made.node_count, made.relationship_count), sizes)
-                        algorithm(Case(gds, stored, projection, weight))
+@pytest.fixture(scope="module")
+def gds(driver):
+    with client(driver) as connection:
+        yield connection
+
+
+@pytest.fixture(scope="module", params=GRAPHS)
+def stored(driver, request):
+    return graphs.store(driver, request.param, GRAPHS[request.param]())
+
+
+@pytest.mark.parametrize(("weight", "algorithm"), RUNS)
+@pytest.mark.parametrize("kind", ["native", "cypher"])
+def test_an_algorithm_agrees_with_networkx(gds, stored, kind, weight, algorithm):
+    projection, made = getattr(stored, kind)(gds, stored.label)
+    with projection:
+        assert_equal((made.node_count, made.relationship_count), (len(stored.graph), stored.graph.to_directed().size()))
+        algorithm(Case(gds, stored, projection, weight))
