@@ -189,18 +189,16 @@ feeds: test-programs #> Run the reference adapters on GLEIF and ROR under DATA_D
 
 .PHONY: releases
 releases: test-programs #> Release changes on a cluster under load, read flags with OpenFeature, plan upgrades of the stores under COMPAT_DIR, and run drills
-	PYTHONPATH=scripts/manual:scripts/releases REQUIREMENTS=tests/releases/requirements.txt scripts/python.sh --or-skip releases \
-		-m tests.releases $(TARGET)/debug/retrograph
+	$(call pytest,tests/releases,tests/long)
 
 .PHONY: alerts
 alerts: test-programs #> Have Prometheus and Alertmanager turn a job, a policy change and a crash into notifications
-	scripts/python.sh --or-skip alerts -m tests.alerts $(TARGET)/debug/retrograph
+	$(call pytest,tests/alerts)
 
 .PHONY: governance
 governance: test-programs #> Mend drift by pull requests on Gitea, send reports to Mailpit, and count usage on a cluster
 	@tests/governance/install_tools.sh $(TARGET)/governance-tools
-	REQUIREMENTS=tests/governance/requirements.txt scripts/python.sh --or-skip governance \
-		-m tests.governance $(TARGET)/debug/retrograph --plant $(TARGET)/debug/examples/plant --tools $(TARGET)/governance-tools
+	$(call pytest,tests/governance,tests/long)
 
 .PHONY: formats
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
@@ -245,12 +243,12 @@ anchor: #> Check and build retrograph-anchor, which is outside of the workspace
 	cd storage/anchor && $(CARGO) fmt --check && $(CARGO) clippy --locked --all-targets -- -D warnings && $(CARGO) test --locked
 
 neo4j: build #> Copy a real Neo4j and compare every element (takes JDK 25, Maven and Python)
-	scripts/python.sh -m tests.neo4j_import.test_import --binary $(TARGET)/release/retrograph
+	$(call pytest,tests/neo4j_import --program=$(TARGET)/release/retrograph)
 
 .PHONY: upgrade
 upgrade: build #> Exchange OLD (by default the program of scripts/released.sh) for this one in a cluster that is used
 	old=$(or $(OLD),$$(scripts/released.sh)) && \
-		scripts/python.sh -m tests.upgrade.test_upgrade --old "$$old" --new $(TARGET)/release/retrograph
+			$(call pytest,tests/upgrade --old-program="$$old" --program=$(TARGET)/release/retrograph)
 
 crash: setup test-tools #> Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen

@@ -5,17 +5,14 @@ import http.server
 import json
 import pathlib
 import re
-import subprocess
 import threading
 import urllib.parse
-import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
-from tests.harness.processes import wait_for
-from tests.upgrade.test_upgrade import free_ports
+from tests.harness.processes import DIRECT, Process, answers, free_port, wait_for
 
-from .files import ROUTES
+from .test_files import ROUTES
 
 # Alerts of one cause must begin within this time to arrive together.
 GROUP_SECONDS = 8
@@ -56,7 +53,7 @@ class Monitor:
 
 
 def get(port: int, path: str) -> Any:
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}{path}", timeout=30) as answer:
+    with DIRECT.open(f"http://127.0.0.1:{port}{path}", timeout=30) as answer:
         return json.load(answer)
 
 
@@ -81,27 +78,14 @@ def webhook(notifications: list[Notification]) -> Iterator[int]:
             server.shutdown()
 
 
-@contextlib.contextmanager
-def serving(folder: pathlib.Path, port: int, status_path: str, program: str, *options: str) -> Iterator[None]:
-    log, command = folder / f"{program}.log", [program, f"--web.listen-address=127.0.0.1:{port}", *options]
-    with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as process:
-
-        def answers() -> bool:
-            assert process.poll() is None, f"{program} did not start:\n{log.read_text()}"
-            with contextlib.suppress(OSError):
-                return bool(get(port, status_path))
-            return False
-
-        try:
-            wait_for(program, answers)
-            yield
-        finally:
-            process.kill()
+def serving(folder: pathlib.Path, port: int, status_path: str, program: str, *options: str) -> Process:
+    command = [program, f"--web.listen-address=127.0.0.1:{port}", *options]
+    return Process(command, folder / f"{program}.log", lambda: answers(f"http://127.0.0.1:{port}{status_path}"), cwd=folder)
 
 
 @contextlib.contextmanager
 def watching(folder: pathlib.Path, metrics_port: int, rules: str) -> Iterator[Monitor]:
-    prometheus, alertmanager = free_ports(2)
+    prometheus, alertmanager = free_port(), free_port()
     monitor = Monitor(prometheus, alertmanager, [])
     configuration = {
         "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},

@@ -10,15 +10,15 @@ import json
 import math
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 
-from tests.harness.program import Program, Row
-from tests.releases import sites
+from tests.harness import sites
+from tests.harness.program import ENVIRONMENT, Program, Row, workplace
 from tests.releases.tenant import Tenant
 
-from . import workplace
-from .files import RULES, alerts
+from .test_files import RULES, alerts
 
 FALSE_SHARE_MAX = 0.008
 # By the rule of three, no false page among n bounds their share by 3 / n with 95 % confidence.
@@ -40,7 +40,7 @@ def drill(program: Program, rules: str, options: list[str]) -> list[Row]:
         program.run("backup create", str(program.folder / "backup"))
     (program.folder / "rules.yml").write_text(marked(rules))
     command = [str(program.path), "drill", "--from", "backup", "--rules", "rules.yml", "--output", "json", *options]
-    done = subprocess.run(command, cwd=program.folder, stdout=subprocess.PIPE, text=True, check=False)
+    done = subprocess.run(command, cwd=program.folder, env=ENVIRONMENT, stdout=subprocess.PIPE, text=True, check=False)
     if done.returncode:
         sys.exit(f"The drill exits with {done.returncode}:\n{done.stdout}")
     return [json.loads(line) for line in done.stdout.splitlines()]
@@ -68,7 +68,9 @@ def main() -> None:
     options, others = parser.parse_known_args()
     if not shutil.which("prometheus"):
         sys.exit("Prometheus is missing. Run scripts/test_tools.sh as root.")
-    with workplace.opened(options.program) as program:
+    # Unwinding stops the server and removes the folder.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with workplace(options.program) as program:
         phases = drill(program, options.rules.read_text(), others)
 
     for phase in phases:

@@ -1,5 +1,5 @@
 """An environment with a rule of every kind, and twenty ways in which it drifts."""
-from tests.releases.sites import PASSWORD, Site
+from tests.harness.sites import PASSWORD, Site
 
 # These are in the data, in queries, in a policy and in an attribute. None of them may reach the text of a pull request.
 VALUE, LITERAL, PARAMETER, IN_POLICY, ATTRIBUTE = SECRETS = "Quillfeather", "Zanzibar", "Marzipan", "Obsidian", "Nightjar"

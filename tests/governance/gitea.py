@@ -13,7 +13,7 @@ from typing import Any
 
 from tests.harness.processes import SECONDS_MAX, wait_for
 from tests.harness.program import Row
-from tests.releases.sites import PASSWORD
+from tests.harness.sites import PASSWORD
 
 from .services import Service
 

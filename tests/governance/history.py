@@ -3,7 +3,6 @@ import dataclasses
 import datetime
 import json
 import math
-import pathlib
 import random
 import subprocess
 
@@ -55,7 +54,7 @@ def figures(dice: random.Random, units_per_second: float, rules: list[str]) -> R
     }
 
 
-def plant(program: Program, planter: pathlib.Path) -> History:
+def plant(program: Program) -> History:
     """Writes the history into a new data directory. initech leaves before the last whole week, and hooli comes in it."""
     # The first start makes the data directory. Its own run would lie within the planted one.
     with program.serving("--usage-record=false"):
@@ -75,5 +74,5 @@ def plant(program: Program, planter: pathlib.Path) -> History:
             tenants.append(key | {"tenant": tenant, "figures": used | {"bytes": {"9": int(load * 9e6)}}})
     # A batch that is written twice must count once.
     batch = json.dumps({"runs": runs, "tenants": tenants})
-    subprocess.run([planter, program.folder / program.data], input=f"{batch}\n{batch}\n", text=True, check=True)
+    subprocess.run([program.example("plant"), program.folder / program.data], input=f"{batch}\n{batch}\n", text=True, check=True)
     return History(monday, tenants)

@@ -6,8 +6,8 @@ import math
 from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
 
-from tests.releases.report import assert_equal
-from tests.releases.sites import Site
+from tests.harness.assertions import assert_equal
+from tests.harness.sites import Site
 
 from .history import History, micros
 
@@ -37,7 +37,7 @@ def csv_has_the_planted_totals(site: Site, history: History) -> None:
     assert_equal((len(days), sum(day["queries"] for day in days)), (7, history.total("acme", "queries")))
 
 
-def cloud_events_parse_and_keep_their_ids(site: Site, history: History) -> str:
+def cloud_events_parse_and_keep_their_ids(site: Site, history: History) -> None:
     command = f"usage --week {history.week} --output cloudevents"
     lines = site.program.run(command)
     events = [JSONFormat().read(CloudEvent, line) for line in lines.splitlines()]
@@ -46,7 +46,6 @@ def cloud_events_parse_and_keep_their_ids(site: Site, history: History) -> str:
     assert_equal(sorted(found), sorted(planted))
     assert_equal(len({(event.get_source(), event.get_id()) for event in events}), len(events))
     assert_equal(site.program.run(command), lines)
-    return f"{len(events)} events"
 
 
 def movements_follow_from_the_prices(site: Site, history: History) -> None:

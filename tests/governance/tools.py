@@ -1,29 +1,20 @@
 """Where the other programs of the suite are."""
-import dataclasses
-import pathlib
 import shutil
 
-from tests.harness.skips import skip
+from tests.harness.program import TARGET
+from tests.harness.tools import require, skip
 
 CONDA_FORGE = "Install micromamba, with which `make governance` gets it from conda-forge."
 
 
-@dataclasses.dataclass(frozen=True)
-class Tools:
-    plant: pathlib.Path
-    # The folder of install_tools.sh.
-    installed: pathlib.Path | None
-    # Where the planted report is kept.
-    pages: pathlib.Path | None
+def find(remedy: str, *names: str) -> str:
+    """The path of a program that has one of these names, in the folder of install_tools.sh or on the path."""
+    for folder in TARGET / "governance-tools/bin", None:
+        for name in names:
+            if path := shutil.which(name, path=folder):
+                return path
+    skip(f"{names[0]} is missing.", remedy)
 
-    def find(self, remedy: str, *names: str) -> str | None:
-        """The path of a program that has one of these names. If there is none, a skipped check is noted."""
-        for folder in self.installed and self.installed.resolve() / "bin", None:
-            for name in names:
-                if path := shutil.which(name, path=folder):
-                    return path
-        skip(f"governance-{names[0]}", f"{names[0]} is missing.", remedy)
-        return None
 
-    def can_sign_commits(self) -> bool:
-        return bool(self.find("Install git.", "git") and self.find("Install openssh-client.", "ssh-keygen"))
+def require_signing() -> None:
+    require("Install git and openssh-client.", "git", "ssh-keygen")

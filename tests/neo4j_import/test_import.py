@@ -1,26 +1,16 @@
-#!/usr/bin/env python3
 """Fills a real Neo4j with every type that it stores, copies it with `retrograph import neo4j`, and compares both
 databases element by element through the same driver.
-
-    scripts/python.sh -m tests.neo4j_import.test_import --binary target/release/retrograph
 """
-import argparse
-import contextlib
 import json
-import pathlib
-import re
-import socket
-import subprocess
-import sys
-import tempfile
 from collections import Counter
-from collections.abc import Iterator
 from typing import Any
 
 from neo4j import Driver, GraphDatabase
 from neo4j.graph import Node, Relationship
 
-HERE = pathlib.Path(__file__).parent
+from tests.harness import tools
+from tests.harness.processes import Process, free_port
+from tests.harness.program import ROOT, Server
 
 SCHEMA = [
     "CREATE CONSTRAINT thing_key FOR (t:Thing) REQUIRE t.key IS UNIQUE",
@@ -86,55 +76,19 @@ def schema(driver: Driver, database: str | None) -> set[str]:
         return {json.dumps(record.data(), sort_keys=True) for record in session.run(query)}
 
 
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
-@contextlib.contextmanager
-def running(command: list[str], says: str) -> Iterator[str]:
-    """A server, from the line that tells its address on."""
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as server:
-        try:
-            assert server.stdout
-            log = []
-            for line in server.stdout:
-                log.append(line)
-                if match := re.search(says, line):
-                    yield match.group(1)
-                    return
-            sys.exit(f"{command[0]} did not start:\n{''.join(log)}")
-        finally:
-            server.terminate()
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument("--binary", required=True, type=pathlib.Path)
-    binary = str(parser.parse_args().binary.resolve())
-    with tempfile.TemporaryDirectory() as folder:
-        neo4j = [str(HERE.parents[1] / "scripts/neo4j.sh"), str(free_port()), f"{folder}/neo4j"]
-        with running(neo4j, r"listening on (bolt://\S+?)/?$") as address:
-            with GraphDatabase.driver(address) as original:
-                fill(original)
-                expected = content(original, None), schema(original, None)
-            command = [binary, "import", "neo4j", address, "--graph", "copy", "--data", f"{folder}/data"]
-            subprocess.run(command, check=True)
-        serve = [binary, "serve", "--no-auth", "--graph", "copy", "--data", f"{folder}/data", "--listen", "127.0.0.1:0",
-                 "--grpc-listen", "127.0.0.1:0"]
-        with running(serve, r"listening on (bolt://\S+)") as address, GraphDatabase.driver(address) as copy:
-            found = content(copy, "copy"), schema(copy, "copy")
-    missing, more = expected[0] - found[0], found[0] - expected[0]
-    for what, elements in (("only in Neo4j", missing), ("only in the copy", more)):
-        for element in list(elements)[:10]:
-            print(f"{what}: {element}")
-    for statement in sorted(expected[1] ^ found[1]):
-        print(f"{'only in Neo4j' if statement in expected[1] else 'only in the copy'}: {statement}")
-    if missing or more or expected[1] != found[1]:
-        sys.exit("the copy differs")
-    print(f"{sum(expected[0].values())} elements and {len(expected[1])} indexes are alike")
-
-
-if __name__ == "__main__":
-    main()
+def test_the_copy_equals_the_original(program):
+    tools.require(tools.JAVA, "mvn", "java")
+    address = f"bolt://127.0.0.1:{(port := free_port())}"
+    neo4j = Process([ROOT / "scripts/neo4j.sh", port, program.folder / "neo4j"], program.folder / "neo4j.log", "listening on bolt")
+    # The first start downloads Neo4j.
+    neo4j.start_seconds_max = 1200
+    with neo4j:
+        with GraphDatabase.driver(address, telemetry_disabled=True) as original:
+            fill(original)
+            elements, indexes = content(original, None), schema(original, None)
+        program.run(f"import neo4j {address} --graph copy")
+    with Server(program, "--no-auth", "--graph", "copy") as server, GraphDatabase.driver(f"bolt://{server.address()}") as copy:
+        found = content(copy, "copy")
+        assert list(elements - found)[:10] == [], "these are only in Neo4j"
+        assert list(found - elements)[:10] == [], "these are only in the copy"
+        assert schema(copy, "copy") == indexes

@@ -1,8 +1,6 @@
-"""Where the repository is, and whether a folder has changed."""
+"""Whether a folder has changed."""
 import hashlib
 import pathlib
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def fingerprint(folder: pathlib.Path) -> dict[str, str]:

@@ -7,9 +7,9 @@ from collections.abc import Iterator, Sequence
 
 import neo4j
 
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import SECONDS_MAX, wait_for
 
-from .report import assert_equal
 from .tenant import ACCOUNTS, READ, Tenant
 
 PAUSE_SECONDS = 0.1

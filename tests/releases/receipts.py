@@ -1,10 +1,10 @@
 """The receipts of steps and of queries, which are checked when the releases are over."""
 import dataclasses
 
+from tests.harness.assertions import assert_equal
 from tests.harness.program import Row
+from tests.harness.sites import Site
 
-from .report import assert_equal
-from .sites import Site
 from .tenant import Tenant, failing
 
 

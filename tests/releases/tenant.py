@@ -4,11 +4,10 @@ import json
 import subprocess
 from typing import Any
 
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
 from tests.harness.program import Row
-
-from .report import assert_equal
-from .sites import PASSWORD, Site
+from tests.harness.sites import PASSWORD, Site
 
 ACCOUNTS = 200
 READ = "MATCH (a:Account {id: $id}) RETURN a.name AS name, a.balance AS balance"

@@ -5,11 +5,10 @@ import statistics
 
 import scipy.stats
 
-from tests.harness.program import Program, Row
+from tests.harness.assertions import assert_equal
+from tests.harness.program import Row
+from tests.harness.sites import Site
 
-from . import sites
-from .report import Report, assert_equal
-from .sites import Site
 from .tenant import ENOUGH_REQUESTS, FAIL, PASS, Tenant, failing, measures_of
 
 TRIALS = 20
@@ -17,13 +16,7 @@ TRIALS = 20
 FALSE_ALARMS_MAX = 3
 
 
-def check(program: Program, report: Report) -> None:
-    with sites.server(program) as site:
-        report.run(equal_forks_pass, site)
-        report.run(a_dropped_index_is_caught, site)
-
-
-def equal_forks_pass(site: Site) -> str:
+def test_equal_forks_pass(site: Site) -> None:
     tenant, passed = Tenant(site, "equal").create(), 0
     tenant.send_traffic()
     for change in ("", "MATCH (n:Nothing) SET n.at = 'all';"):
@@ -38,17 +31,17 @@ def equal_forks_pass(site: Site) -> str:
             passed += done.returncode == PASS
         tenant.take("remove")
     assert passed >= TRIALS - FALSE_ALARMS_MAX, f"only {passed} of {TRIALS} checks pass"
-    return f"{passed} of {TRIALS} checks pass, and each p-value is SciPy's"
+    print(f"{passed} of {TRIALS} checks pass, and each p-value is SciPy's")
 
 
-def a_dropped_index_is_caught(site: Site) -> str:
+def test_a_dropped_index_is_caught(site: Site) -> None:
     tenant = Tenant(site, "scanning").create()
     tenant.send_traffic()
     tenant.take(tenant.start_command("DROP INDEX account_id;"))
     measures = tenant.scorecard(FAIL, "--times times.json")
     assert_equal(failing(measures) - {"latency"}, {"rows scanned"})
     assert_as_scipy(site, measures["latency"])
-    return f"{measures['rows scanned']['details']}; {measures['latency']['details']}"
+    print(f"{measures['rows scanned']['details']}; {measures['latency']['details']}")
 
 
 def assert_as_scipy(site: Site, latency: Row) -> None:

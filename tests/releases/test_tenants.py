@@ -1,13 +1,13 @@
 """Four tenants are upgraded on a cluster while their clients read and write."""
 from collections.abc import Sequence
 
-from tests.harness.program import Program
+import pytest
 
-from . import aliases, sites
+from tests.harness.assertions import assert_equal
+from tests.harness.sites import Site
+
 from .load import AutoCommitReader, Client, ManagedReader, Writer, assert_written_once, await_requests, running
 from .receipts import Receipts
-from .report import Report, assert_equal
-from .sites import Site
 from .tenant import ACCOUNTS, ANY_LATENCY, FAIL, PASS, Tenant
 
 # The planted regression turns balances into cents, and drops the index by which clients find them.
@@ -21,16 +21,14 @@ REVOKE DENY READ {{passport}} ON GRAPH {tenant.name} NODES Account FROM {tenant.
 """
 
 
-def check(program: Program, report: Report) -> None:
-    with sites.cluster(program) as (site, cluster):
-        # Commands and drivers then reach a follower first.
-        sites.make_leader(cluster, cluster.members[1])
-        report.run(four_tenants_are_upgraded_under_load, site)
-        for each in aliases.CHECKS:
-            report.run(each, site)
+@pytest.fixture(scope="module")
+def site(cluster):
+    # Commands and drivers then reach a follower first.
+    cluster.hand_over(cluster.members[1])
+    return cluster.site
 
 
-def four_tenants_are_upgraded_under_load(site: Site) -> str:
+def test_four_tenants_are_upgraded_under_load(site: Site) -> None:
     atlas, birch = (Tenant(site, name, has_alias=True).create() for name in ("atlas", "birch"))
     # One of those that are written has an alias too, so that only its writes rule out a switch.
     cedar, delta = Tenant(site, "cedar", has_alias=True).create(), Tenant(site, "delta").create()
@@ -50,7 +48,7 @@ def four_tenants_are_upgraded_under_load(site: Site) -> str:
         assert_written_once(writer.tenant, writer.acknowledged)
     receipts.verify()
     requests, writes = sum(client.answered for client in clients), sum(len(writer.acknowledged) for writer in writers)
-    return (
+    print(
         f"0 of {requests} requests failed, {writes} writes are at each member once, "
         f"{len(receipts.steps)} receipts of steps verify, {len(receipts.queries)} of queries replay"
     )

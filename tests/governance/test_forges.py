@@ -7,15 +7,16 @@ import pathlib
 import subprocess
 import urllib.parse
 
-from tests.harness.program import Program, Row
-from tests.releases import sites
-from tests.releases.report import Report, assert_equal
-from tests.releases.sites import Site
+import pytest
+
+from tests.harness.assertions import assert_equal
+from tests.harness.program import Row
+from tests.harness.sites import Site
 
 from .gitea import EMAIL, new_key
-from .proposals import BRANCH, FILE
 from .receiver import Answer, Request, receiving
-from .tools import Tools
+from .test_proposals import BRANCH, FILE
+from .tools import require_signing
 
 TOKEN = "token-of-the-mock"
 
@@ -100,16 +101,15 @@ class Mock:
         return {"id": 900, "iid": number, "state": state, "web_url": page, "source_branch": BRANCH, **projects}
 
 
-def check(program: Program, report: Report, tools: Tools) -> None:
-    if tools.can_sign_commits():
-        new_key(program.folder / "key")
-        (program.folder / "token").write_text(TOKEN)
-        with sites.server(program) as site:
-            for kind in DIALECTS:
-                report.run(a_request_is_opened_once_updated_and_closed, site, kind)
+@pytest.fixture(scope="module", autouse=True)
+def secrets(shared_program):
+    require_signing()
+    new_key(shared_program.folder / "key")
+    (shared_program.folder / "token").write_text(TOKEN)
 
 
-def a_request_is_opened_once_updated_and_closed(site: Site, kind: str) -> None:
+@pytest.mark.parametrize("kind", DIALECTS)
+def test_a_request_is_opened_once_updated_and_closed(site: Site, kind: str) -> None:
     program, mock = site.program, Mock(site.program.folder / kind, DIALECTS[kind])
     work = mock.folder / f"{mock.dialect.repository}.git"
     (work / FILE).parent.mkdir(parents=True)

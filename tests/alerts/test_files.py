@@ -1,24 +1,12 @@
 """What can be known of the shipped files without a server."""
 import re
-import subprocess
 
-from tests.releases.files import ROOT
-from tests.releases.report import Report, assert_equal
+from tests.harness import tools
+from tests.harness.assertions import assert_equal
+from tests.harness.program import ROOT
 
 RULES = ROOT / "deploy/prometheus/alerts.yml"
 ROUTES = ROOT / "deploy/prometheus/alertmanager.yml"
-
-
-def check(report: Report) -> None:
-    report.run(the_rules_pass_their_unit_tests)
-    report.run(each_severity_has_its_receiver)
-    report.run(each_alert_holds_its_own_cause_and_has_a_runbook)
-
-
-def run(*command: object) -> str:
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
 
 
 def alerts(rules: str) -> list[tuple[str, str, str]]:
@@ -27,18 +15,20 @@ def alerts(rules: str) -> list[tuple[str, str, str]]:
     return [(rule[1], rule[2], rule[0]) for rule in found]
 
 
-def the_rules_pass_their_unit_tests() -> None:
-    run("promtool", "test", "rules", RULES.with_name("alerts.test.yml"))
+def test_the_rules_pass_their_unit_tests() -> None:
+    tools.require(tools.TEST_TOOLS, "promtool")
+    tools.run("promtool", "test", "rules", RULES.with_name("alerts.test.yml"))
 
 
-def each_severity_has_its_receiver() -> None:
+def test_each_severity_has_its_receiver() -> None:
+    tools.require(tools.TEST_TOOLS, "amtool")
     for severity, receiver in {"page": "page", "ticket": "ticket", "none": "nobody"}.items():
         for cause in (["cause=none"], ["cause=build"], []):
-            routed = run("amtool", "config", "routes", "test", f"--config.file={ROUTES}", f"severity={severity}", *cause)
+            routed = tools.run("amtool", "config", "routes", "test", f"--config.file={ROUTES}", f"severity={severity}", *cause)
             assert_equal(routed.strip(), receiver)
 
 
-def each_alert_holds_its_own_cause_and_has_a_runbook() -> None:
+def test_each_alert_holds_its_own_cause_and_has_a_runbook() -> None:
     runbook = (ROOT / "docs/operations/runbook.md").read_text(encoding="utf-8")
     for name, severity, text in alerts(RULES.read_text()):
         if severity != "none":

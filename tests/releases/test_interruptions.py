@@ -6,13 +6,15 @@ import pathlib
 import subprocess
 from collections.abc import Iterator
 
+import pytest
+
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
 from tests.harness.program import Program
-from tests.harness.skips import skip
+from tests.harness.sites import Single
+from tests.harness.tools import skip
 
-from . import sites
-from .report import assert_equal
-from .sites import Server
 from .tenant import ACCOUNTS, Tenant
 
 # The statement waits for as long as the graph has a gate, so a step is killed at a known point.
@@ -25,7 +27,9 @@ IN TRANSACTIONS OF 1 ROW;
 """
 
 
-def a_killed_step(site: Server, step: str, remedy: str) -> None:
+@pytest.mark.parametrize("remedy", ["resumed", "removed"])
+@pytest.mark.parametrize("step", ["start", "promote"])
+def test_a_killed_step(site: Single, step: str, remedy: str) -> None:
     tenant = Tenant(site, f"{step}{remedy}").create()
     before = tenant.state()
     # A change that is made twice, or by half, leaves another number of marks.
@@ -46,8 +50,8 @@ def a_killed_step(site: Server, step: str, remedy: str) -> None:
             wait_for("the first parts of the change", is_at_gate)
             tenant.refuses("is running", command)
         finally:
-            site.kill()
-            site.start()
+            site.server.kill()
+            site.server.start()
         assert interrupted.result().returncode != 0, "the killed step reports success"
     assert_equal(tenant.latest_release()["state"], {"start": "starting", "promote": "promoting"}[step])
     if step == "start":
@@ -68,13 +72,13 @@ def a_killed_step(site: Server, step: str, remedy: str) -> None:
     assert_equal(site.value(tenant.name, "MATCH (n) WHERE NOT n:Account RETURN collect(labels(n))"), [["Later"]])
 
 
-def a_full_disk(program: Program, step: str) -> None:
+@pytest.mark.parametrize("step", ["start", "promote"])
+def test_a_full_disk(program: Program, step: str) -> None:
     """The step fails, and the same command succeeds when there is space again."""
     disk = program.folder / f"disk-{step}"
     with small_disk(disk) as is_mounted:
         if not is_mounted:
-            skip("releases/full-disk", "A tmpfs cannot be mounted.", "Run the suite as root on Linux.")
-            return
+            skip("A tmpfs cannot be mounted.", "Run the suite as root on Linux.")
         with sites.server(program.on(f"{disk.name}/data")) as site:
             tenant = Tenant(site, "full").create()
             before, command = tenant.state(), tenant.start_command(tenant.improvement() + FLOOD)
@@ -86,8 +90,8 @@ def a_full_disk(program: Program, step: str) -> None:
             done = tenant.attempt(command)
             assert done.returncode != 0 and "space" in done.stderr, f"the step does not name the cause: {done}"
             (disk / "ballast").unlink()
-            site.kill()
-            site.start()
+            site.server.kill()
+            site.server.start()
             site.run(tenant.name, "MATCH (g:Gate) DELETE g")
             if step == "start":
                 assert_equal(tenant.state(), before)

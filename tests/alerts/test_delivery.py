@@ -1,37 +1,49 @@
-"""From a real job, policy change or crash to the notification that names it."""
+"""From a real job, policy change or crash to the notification that names it. The tests build on each other, in order."""
 import contextlib
 import time
 
 import neo4j
+import pytest
 
-from tests.harness.processes import wait_for
-from tests.harness.program import Program
-from tests.releases import sites
-from tests.releases.report import Report, assert_equal
+from tests.harness import sites, tools
+from tests.harness.assertions import assert_equal
+from tests.harness.processes import free_port, wait_for
 from tests.releases.tenant import Tenant
-from tests.upgrade.test_upgrade import free_ports
 
-from .files import RULES
 from .monitor import GROUP_SECONDS, Monitor, watching
+from .test_files import RULES
 
 TENANTS = [f"tenant{number}" for number in range(12)]
 RECEIPTS = 10
 
 
-def check(program: Program, report: Report) -> None:
-    [port] = free_ports(1)
-    options = f"--http-metrics 127.0.0.1:{port} --usage-interval 500ms --usage-sample-ratio 1"
-    with sites.server(program, *options.split()) as site:
-        harbor = Tenant(site, "harbor").create()
-        for name in TENANTS:
-            site.run("system", f"CALL tenant.create('{name}')", f"CALL tenant.grant('{name}', 'harbor', ['read'])")
-            Tenant(site, name).add_user(name, "reader")
-        site.run("system", "CREATE DATABASE loaded", "CREATE DATABASE other")
-        with watching(program.folder, port, rules()) as monitor:
-            report.run(a_calm_server_has_no_cause_and_verifies_receipts, harbor, monitor)
-            report.run(a_policy_change_that_hurts_many_tenants_is_one_ticket, site, monitor)
-            report.run(a_job_holds_back_the_tickets_of_its_graph_until_it_ends, site, monitor)
-            report.run(a_crash_during_a_job_pages_and_names_the_job, site, monitor)
+@pytest.fixture(scope="module")
+def metrics_port():
+    tools.require(tools.TEST_TOOLS, "prometheus", "prometheus-alertmanager")
+    return free_port()
+
+
+@pytest.fixture(scope="module")
+def site(shared_program, metrics_port):
+    options = f"--http-metrics 127.0.0.1:{metrics_port} --usage-interval 500ms --usage-sample-ratio 1"
+    with sites.server(shared_program, *options.split()) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def harbor(site):
+    owner = Tenant(site, "harbor").create()
+    for name in TENANTS:
+        site.run("system", f"CALL tenant.create('{name}')", f"CALL tenant.grant('{name}', 'harbor', ['read'])")
+        Tenant(site, name).add_user(name, "reader")
+    site.run("system", "CREATE DATABASE loaded", "CREATE DATABASE other")
+    return owner
+
+
+@pytest.fixture(scope="module")
+def monitor(harbor, metrics_port):
+    with watching(harbor.site.program.folder, metrics_port, rules()) as watcher:
+        yield watcher
 
 
 def rules() -> str:
@@ -41,13 +53,13 @@ def rules() -> str:
     return shipped.replace(condition, 'retrograph_graph_version{graph=~"loaded|other"} > 0')
 
 
-def import_row(site: sites.Server, graph: str, job: str) -> None:
+def import_row(site: sites.Single, graph: str, job: str) -> None:
     """An import counts as running for a minute after its last commit, or until another commit follows."""
     (site.program.folder / f"{job}.csv").write_text(f"id:ID,name\n{job},Ana\n")
     site.program.run(f"import csv --graph {graph} --nodes Person={job}.csv")
 
 
-def a_calm_server_has_no_cause_and_verifies_receipts(harbor: Tenant, monitor: Monitor) -> None:
+def test_a_calm_server_has_no_cause_and_verifies_receipts(harbor: Tenant, monitor: Monitor) -> None:
     harbor.send_traffic(RECEIPTS)
     monitor.await_series(f'retrograph_sampled_receipts_total{{end="verified"}} >= {RECEIPTS}')
     monitor.await_series('retrograph_sampled_receipts_total{end="failed"} == 0')
@@ -55,7 +67,7 @@ def a_calm_server_has_no_cause_and_verifies_receipts(harbor: Tenant, monitor: Mo
     assert_equal((monitor.query("ALERTS"), monitor.notifications), ([], []))
 
 
-def a_policy_change_that_hurts_many_tenants_is_one_ticket(site: sites.Server, monitor: Monitor) -> str:
+def test_a_policy_change_that_hurts_many_tenants_is_one_ticket(site: sites.Single, monitor: Monitor) -> None:
     with contextlib.ExitStack() as stack:
         drivers = [stack.enter_context(site.connect(name, site.ports[0])) for name in TENANTS]
 
@@ -82,10 +94,10 @@ def a_policy_change_that_hurts_many_tenants_is_one_ticket(site: sites.Server, mo
     # Only time can show that nothing more is sent.
     time.sleep(2 * GROUP_SECONDS)
     assert_equal(monitor.notifications, [ticket])
-    return f"{len(ticket.alerts)} alerts arrived as 1 notification, with the cause `{ticket.group['cause']}`"
+    print(f"{len(ticket.alerts)} alerts arrived as 1 notification, with the cause `{ticket.group['cause']}`")
 
 
-def a_job_holds_back_the_tickets_of_its_graph_until_it_ends(site: sites.Server, monitor: Monitor) -> None:
+def test_a_job_holds_back_the_tickets_of_its_graph_until_it_ends(site: sites.Single, monitor: Monitor) -> None:
     cause, behind = "job import on loaded", "RetrographBehind"
     import_row(site, "loaded", "first")
     [(labels, count)] = monitor.await_series("retrograph_jobs_running")
@@ -106,10 +118,10 @@ def a_job_holds_back_the_tickets_of_its_graph_until_it_ends(site: sites.Server, 
     assert_equal(monitor.naming(alertname="RetrographJobRunning"), [])
 
 
-def a_crash_during_a_job_pages_and_names_the_job(site: sites.Server, monitor: Monitor) -> None:
+def test_a_crash_during_a_job_pages_and_names_the_job(site: sites.Single, monitor: Monitor) -> None:
     import_row(site, "loaded", "second")
     monitor.await_series('retrograph:cause{cause="job import on loaded"}')
-    site.kill()
+    site.server.kill()
     page = monitor.await_notification(alertname="RetrographDown")
     assert_equal(page.group["cause"], "job import on loaded")
     assert_equal([sent for sent in monitor.notifications if sent.receiver == "page"], [page])

@@ -3,15 +3,14 @@ import dataclasses
 import functools
 
 import neo4j
+import pytest
 
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
+from tests.harness.cluster import Cluster, Member
 from tests.harness.processes import wait_for
 from tests.harness.program import Program, Row
-from tests.releases import sites
-from tests.releases.report import Report, assert_equal
-from tests.releases.sites import PASSWORD, Site
-from tests.upgrade.test_upgrade import Cluster, Member
-
-from .tools import Tools
+from tests.harness.sites import PASSWORD, Site
 
 ALWAYS = "'2000-01-01', '2999-01-01'"
 INTERNAL = "_usage"
@@ -50,32 +49,30 @@ class Load:
                 assert_equal(self.recorded(member), self.sent)
 
 
-def check(program: Program, report: Report, _: Tools) -> None:
-    with sites.cluster(program) as (site, cluster):
-        # Commands go to the first member, which is then not the one that is killed.
-        sites.make_leader(cluster, cluster.members[1])
-        site.run(
-            "system",
-            "CREATE DATABASE harbor",
-            "CALL tenant.create('acme')",
-            "CALL tenant.assignGraph('acme', 'harbor')",
-            f"CREATE USER ana SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED",
-            "GRANT ROLE editor TO ana",
-            "CALL tenant.assignUser('acme', 'ana')",
-        )
-        load = Load(site, cluster)
-        for each in CHECKS:
-            report.run(each, load)
+@pytest.fixture(scope="module")
+def load(cluster):
+    # Commands go to the first member, which is then not the one that is killed.
+    cluster.hand_over(cluster.members[1])
+    cluster.site.run(
+        "system",
+        "CREATE DATABASE harbor",
+        "CALL tenant.create('acme')",
+        "CALL tenant.assignGraph('acme', 'harbor')",
+        f"CREATE USER ana SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED",
+        "GRANT ROLE editor TO ana",
+        "CALL tenant.assignUser('acme', 'ana')",
+    )
+    return Load(cluster.site, cluster)
 
 
-def the_statements_of_every_member_count_once(load: Load) -> None:
+def test_the_statements_of_every_member_count_once(load: Load) -> None:
     for member in load.cluster.members:
         load.send(member, 50 * member.number)
     load.assert_counted()
     assert_equal(load.site.rows("system", f"CALL usage.gaps({ALWAYS})"), [])
 
 
-def a_killed_leader_leaves_a_gap_and_no_double_count(load: Load) -> str:
+def test_a_killed_leader_leaves_a_gap_and_no_double_count(load: Load) -> None:
     leader = load.cluster.await_members()
     followers = [member for member in load.cluster.members if member is not leader]
     # The followers have counts that are not written yet, or not acknowledged.
@@ -93,10 +90,10 @@ def a_killed_leader_leaves_a_gap_and_no_double_count(load: Load) -> str:
     gaps = load.site.program.rows("usage gaps --from 2000-01")
     assert_equal([(gap["member"], gap["wasStopped"]) for gap in gaps], [(leader.number, False)])
     assert "1 gap" in load.site.program.attempt("usage --from 2000-01").stderr
-    return f"{sum(load.sent.values())} statements"
+    print(f"{sum(load.sent.values())} statements")
 
 
-def a_member_that_stops_in_order_loses_nothing(load: Load) -> None:
+def test_a_member_that_stops_in_order_loses_nothing(load: Load) -> None:
     member = load.cluster.members[2]
     load.send(member, 19)
     member.stop()
@@ -108,7 +105,7 @@ def a_member_that_stops_in_order_loses_nothing(load: Load) -> None:
     assert_equal([gap["wasStopped"] for gap in gaps if gap["member"] == member.number], [True])
 
 
-def the_record_is_not_listed_and_cannot_be_named(load: Load) -> None:
+def test_the_record_is_not_listed_and_cannot_be_named(load: Load) -> None:
     site, program = load.site, load.site.program
     for listing in "SHOW DATABASES", "CALL cluster.graphs()", "CALL tenant.list()":
         assert INTERNAL not in str(site.rows("system", listing)), listing
@@ -128,7 +125,7 @@ def the_record_is_not_listed_and_cannot_be_named(load: Load) -> None:
     load.assert_counted()
 
 
-def the_record_survives_backup_and_restore(load: Load) -> None:
+def test_the_record_survives_backup_and_restore(load: Load) -> None:
     def records(program: Program) -> list[Row]:
         text = f"CALL usage.records({ALWAYS}, 'acme') YIELD id, queries, units WHERE queries > 0 RETURN id, queries, units"
         return program.rows("query system", text)
@@ -143,12 +140,3 @@ def the_record_survives_backup_and_restore(load: Load) -> None:
         (other.folder / other.data / "admin.credential").write_text(load.cluster.credential.read_text())
         with sites.server(other) as site:
             assert_equal((records(other), site.graphs()), (before, load.site.graphs()))
-
-
-CHECKS = [
-    the_statements_of_every_member_count_once,
-    a_killed_leader_leaves_a_gap_and_no_double_count,
-    a_member_that_stops_in_order_loses_nothing,
-    the_record_is_not_listed_and_cannot_be_named,
-    the_record_survives_backup_and_restore,
-]

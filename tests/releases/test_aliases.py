@@ -4,17 +4,26 @@ import concurrent.futures
 import time
 
 import neo4j
+import pytest
+
+from tests.harness.assertions import assert_equal
+from tests.harness.sites import Site
 
 from .load import WRITE, AutoCommitReader, ManagedReader, assert_written_once, running
-from .report import assert_equal
-from .sites import Site
 from .tenant import Tenant
 
 SWITCHES = 40
 RACES = 12
 
 
-def switches_fail_no_read(site: Site) -> str:
+@pytest.fixture(scope="module")
+def site(cluster):
+    # Commands and drivers then reach a follower first.
+    cluster.hand_over(cluster.members[1])
+    return cluster.site
+
+
+def test_switches_fail_no_read(site: Site) -> None:
     tenant = Tenant(site, "flip", has_alias=True).create()
     blue, green = tenant.first_graph, "green"
     site.run(
@@ -34,10 +43,10 @@ def switches_fail_no_read(site: Site) -> str:
                 [record] = user.execute_query(text, database_="flip", routing_=neo4j.RoutingControl.READ).records
                 assert_equal(record[0], balance)
             time.sleep(0.1)
-    return f"0 of {sum(client.answered for client in clients) + SWITCHES * len(site.ports)} reads failed in {SWITCHES} switches"
+    print(f"0 of {sum(client.answered for client in clients) + SWITCHES * len(site.ports)} reads failed in {SWITCHES} switches")
 
 
-def an_open_transaction_is_retried_on_the_new_graph(site: Site) -> None:
+def test_an_open_transaction_is_retried_on_the_new_graph(site: Site) -> None:
     tenant = Tenant(site, "late", has_alias=True).create()
     tenant.take(tenant.start_command(tenant.improvement()))
     ways: list[str] = []
@@ -54,7 +63,7 @@ def an_open_transaction_is_retried_on_the_new_graph(site: Site) -> None:
     assert_equal(site.value(tenant.first_graph, "MATCH (v:Visit) RETURN count(v)"), 0)
 
 
-def a_write_that_races_a_promotion_is_kept(site: Site) -> str:
+def test_a_write_that_races_a_promotion_is_kept(site: Site) -> None:
     tenant = Tenant(site, "race", has_alias=True).create()
     acknowledged: dict[str, int] = {}
     ways: collections.Counter[str] = collections.Counter()
@@ -72,10 +81,10 @@ def a_write_that_races_a_promotion_is_kept(site: Site) -> str:
             delay *= 0.5 if way == "alias" else 2
             assert_written_once(tenant, acknowledged)
     assert_equal(sorted(site.value(tenant.name, "MATCH (r:Round) RETURN collect(r.number)")), [*range(1, RACES + 1)])
-    return f"0 of {RACES} writes were lost; {ways['alias']} promotions were by alias, and {ways['in-place']} in place"
+    print(f"0 of {RACES} writes were lost; {ways['alias']} promotions were by alias, and {ways['in-place']} in place")
 
 
-def no_switch_loses_a_commit(site: Site) -> None:
+def test_no_switch_loses_a_commit(site: Site) -> None:
     tenant = Tenant(site, "kept", has_alias=True).create()
     before, start = tenant.state(), tenant.start_command(tenant.improvement())
     with site.connect(tenant.user) as user:
@@ -95,11 +104,3 @@ def no_switch_loses_a_commit(site: Site) -> None:
         user.execute_query(WRITE, id=4, key="undone", database_=tenant.name)
     assert_equal(tenant.state(), before)
     assert_written_once(tenant, {"before": 1, "after": 2, "refused": 3, "undone": 4})
-
-
-CHECKS = [
-    switches_fail_no_read,
-    an_open_transaction_is_retried_on_the_new_graph,
-    a_write_that_races_a_promotion_is_kept,
-    no_switch_loses_a_commit,
-]

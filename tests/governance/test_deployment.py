@@ -5,16 +5,16 @@ import shlex
 import string
 import subprocess
 
-from tests.harness.processes import SECONDS_MAX
-from tests.harness.program import ENVIRONMENT, Program
-from tests.releases import sites
-from tests.releases.files import ROOT
-from tests.releases.report import Report, assert_equal
-from tests.releases.sites import Site
-from tests.upgrade.test_upgrade import free_ports
+import pytest
 
-from .proposals import FILE
-from .tools import Tools
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
+from tests.harness.processes import SECONDS_MAX, free_port
+from tests.harness.program import ENVIRONMENT, ROOT, Program
+from tests.harness.sites import Site
+
+from .test_proposals import FILE
+from .tools import find
 
 UNITS = ROOT / "deploy/systemd"
 TIMERS = "retrograph-propose", "retrograph-report", "retrograph-digest"
@@ -22,17 +22,19 @@ TIMERS = "retrograph-propose", "retrograph-report", "retrograph-digest"
 START = "ExecStart=retrograph"
 
 
-def check(program: Program, report: Report, tools: Tools) -> None:
-    if tools.find("Install systemd.", "systemd-analyze"):
-        report.run(systemd_accepts_the_units, program)
-    for name in TIMERS:
-        report.run(the_program_knows_the_options_of, program, name)
-    [port] = free_ports(1)
-    with sites.server(program, "--grpc-listen", f"127.0.0.1:{port}") as site:
-        report.run(the_workflow_plans_and_applies, site, port)
+@pytest.fixture(scope="module")
+def port():
+    return free_port()
 
 
-def systemd_accepts_the_units(program: Program) -> None:
+@pytest.fixture(scope="module")
+def site(shared_program, port):
+    with sites.server(shared_program, "--grpc-listen", f"127.0.0.1:{port}") as running:
+        yield running
+
+
+def test_systemd_accepts_the_units(program: Program) -> None:
+    find("Install systemd.", "systemd-analyze")
     names = [f"{name}.{kind}" for name in TIMERS for kind in ("service", "timer")]
     for name in names:
         (program.folder / name).write_text((UNITS / name).read_text().replace(START, f"ExecStart={program.path}"))
@@ -40,7 +42,8 @@ def systemd_accepts_the_units(program: Program) -> None:
     assert done.returncode == 0 and "retrograph" not in done.stderr, done
 
 
-def the_program_knows_the_options_of(program: Program, name: str) -> None:
+@pytest.mark.parametrize("name", TIMERS)
+def test_the_program_knows_the_options_of(program: Program, name: str) -> None:
     """The settings name hosts that do not exist, so the command only gets as far as its help."""
     settings = dict(re.findall(r"^(\w+)=(.*)", (UNITS / "retrograph-governance.env").read_text(), re.MULTILINE))
     unit = (UNITS / f"{name}.service").read_text().replace("\\\n", "")
@@ -48,7 +51,7 @@ def the_program_knows_the_options_of(program: Program, name: str) -> None:
     program.run("", *shlex.split(string.Template(command).substitute(settings, STATE_DIRECTORY="state")), "--help")
 
 
-def the_workflow_plans_and_applies(site: Site, port: int) -> None:
+def test_the_workflow_plans_and_applies(site: Site, port: int) -> None:
     program = site.program
     (program.folder / "access").mkdir()
     (program.folder / FILE).write_text(program.run("access export") + "\n[tenants.acme]\n")

@@ -10,15 +10,16 @@ import tempfile
 from unittest import mock
 
 import interfaces
+import pytest
 import rocksdict
 
+from tests.harness.assertions import assert_equal
+from tests.harness.cluster import Cluster
 from tests.harness.processes import wait_for
-from tests.harness.program import Program, Row
-from tests.harness.skips import skip
+from tests.harness.program import ROOT, Program, Row
+from tests.harness.tools import skip
 
-from . import sites
-from .files import ROOT, assert_unchanged, fingerprint
-from .report import Report, assert_equal
+from .files import assert_unchanged, fingerprint
 
 COMPAT = pathlib.Path(os.environ.get("COMPAT_DIR", ROOT.parent / "shared/compat")).resolve()
 # The commit that wrote each store, and how many receipts its graphs keep.
@@ -26,20 +27,10 @@ WRITERS = {"format-1": "dadd8fc", "format-5": "dceee60"}
 RECEIPTS = {"format-1": {}, "format-5": {"firms": 4}}
 
 
-def check(program: Program, report: Report) -> None:
-    report.run(the_leader_comes_last, program)
+@pytest.fixture
+def stores():
     if not all((COMPAT / store / "data.tar.gz").is_file() for store in WRITERS):
-        skip("releases/upgrade", f"{COMPAT} lacks stores.", "Set COMPAT_DIR to the folder with the stores of released versions.")
-        return
-    for store, source in (("format-1", "data"), ("format-5", "data"), ("format-5", "backup")):
-        for setting in ("", "format_level = 5"):
-            report.run(formats_and_receipts_are_as_planned, program, store, source, setting)
-    report.run(an_unknown_setting_is_a_blocker, program)
-    for store, commit in WRITERS.items():
-        if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
-            skip("releases/interfaces", f"The history lacks commit {commit}.", "Run the suite in a full clone.")
-        else:
-            report.run(settings_and_interfaces_agree_with_the_history, program, store)
+        skip(f"{COMPAT} lacks stores.", "Set COMPAT_DIR to the folder with the stores of released versions.")
 
 
 def unpacked(program: Program, store: str, setting: str = "") -> Program:
@@ -75,7 +66,10 @@ def in_words(old: int, new: int) -> str:
     return f"format {old} stays" if old == new else f"format {old} becomes format {new}"
 
 
-def formats_and_receipts_are_as_planned(program: Program, store: str, source: str, setting: str) -> str:
+@pytest.mark.usefixtures("stores")
+@pytest.mark.parametrize("setting", ["", "format_level = 5"])
+@pytest.mark.parametrize(("store", "source"), [("format-1", "data"), ("format-5", "data"), ("format-5", "backup")])
+def test_formats_and_receipts_are_as_planned(program: Program, store: str, source: str, setting: str) -> None:
     program = unpacked(program, store, setting)
     untouched = fingerprint(program.folder)
     findings = plan(program, "--config retrograph.toml" + " --backup backup" * (source == "backup"))
@@ -104,10 +98,11 @@ def formats_and_receipts_are_as_planned(program: Program, store: str, source: st
     assert_equal(verdicts, {graph: [("identical", count)] if count else [] for graph, count in counts.items()})
     told = {graph: f"identical: {count} of {count}" if count else "the graph has no receipts" for graph, count in counts.items()}
     assert_equal([(row["subject"], row["finding"]) for row in findings if row["topic"] == "receipts"], sorted(told.items()))
-    return ", ".join(f"{graph} {old} to {new}" for graph, (old, new) in sorted(happened.items()))
+    print(", ".join(f"{graph} {old} to {new}" for graph, (old, new) in sorted(happened.items())))
 
 
-def an_unknown_setting_is_a_blocker(program: Program) -> None:
+@pytest.mark.usefixtures("stores")
+def test_an_unknown_setting_is_a_blocker(program: Program) -> None:
     program = unpacked(program, "format-5", "[admission]\nslotz = 3")
     findings = plan(program, "--config retrograph.toml --data data", code=1)
     [blocker] = [row for row in findings if row["level"] == "blocker"]
@@ -122,7 +117,11 @@ def from_work_tree(*arguments: str) -> str:
     return "\n".join(map(str, pathlib.Path(arguments[-1]).rglob("*.proto")))
 
 
-def settings_and_interfaces_agree_with_the_history(program: Program, store: str) -> str:
+@pytest.mark.usefixtures("stores")
+@pytest.mark.parametrize("store", WRITERS)
+def test_settings_and_interfaces_agree_with_the_history(program: Program, store: str) -> None:
+    if subprocess.run(["git", "cat-file", "-e", WRITERS[store]], cwd=ROOT, capture_output=True, check=False).returncode:
+        skip(f"The history lacks commit {WRITERS[store]}.", "Run the suite in a full clone.")
     commit = WRITERS[store]
     with contextlib.chdir(ROOT):
         printed = sorted(set(interfaces.lines(commit)))
@@ -141,25 +140,25 @@ def settings_and_interfaces_agree_with_the_history(program: Program, store: str)
     gone = {name: f"this {kind} no longer exists" for kind, name in old.keys() - new.keys()}
     changed = {key[1]: f"the default changes from {old[key]} to {new[key]}" for key in old if new.get(key, old[key]) != old[key]}
     assert_equal(found, gone | changed)
-    return f"{len(old)} names, of which {len(gone)} are gone and {len(changed)} have another default"
+    print(f"{len(old)} names, of which {len(gone)} are gone and {len(changed)} have another default")
 
 
-def the_leader_comes_last(program: Program) -> None:
-    with sites.cluster(program) as (site, cluster):
-        first, _, third = cluster.members
-        site.program.run("backup create", str(program.folder / "backup"))
-        options = f"--backup backup --server http://{first.grpc} --credential 1/admin.credential"
-        for leader in cluster.members[:2]:
-            sites.make_leader(cluster, leader)
-            order = about("order", plan(program, options))
-            expected = [member for member in cluster.members if member is not leader] + [leader]
-            assert_equal(list(order), [f"member {member.number}" for member in expected])
-            assert f"transfer-leader {expected[0].number}" in order[f"member {leader.number}"], order
-        done = site.program.attempt("upgrade plan")
-        assert done.returncode == 3 and "--backup" in done.stderr, f"the directory of a running member: {done}"
-        third.kill()
-        # Each member notices that by itself, whereas `cluster status` shows what the leader knows.
-        down = "CALL cluster.members() YIELD id, isUp WHERE NOT isUp RETURN id"
-        wait_for("both others to miss it", lambda: all(cluster.ask(member, down) == [[3]] for member in cluster.running()))
-        blockers = [row["subject"] for row in plan(program, options, code=1) if row["level"] == "blocker"]
-        assert_equal(blockers, ["member 3"])
+def test_the_leader_comes_last(shared_program: Program, cluster: Cluster) -> None:
+    program, site = shared_program, cluster.site
+    first, _, third = cluster.members
+    site.program.run("backup create", str(program.folder / "backup"))
+    options = f"--backup backup --server http://{first.grpc} --credential 1/admin.credential"
+    for leader in cluster.members[:2]:
+        cluster.hand_over(leader)
+        order = about("order", plan(program, options))
+        expected = [member for member in cluster.members if member is not leader] + [leader]
+        assert_equal(list(order), [f"member {member.number}" for member in expected])
+        assert f"transfer-leader {expected[0].number}" in order[f"member {leader.number}"], order
+    done = site.program.attempt("upgrade plan")
+    assert done.returncode == 3 and "--backup" in done.stderr, f"the directory of a running member: {done}"
+    third.kill()
+    # Each member notices that by itself, whereas `cluster status` shows what the leader knows.
+    down = "CALL cluster.members() YIELD id, isUp WHERE NOT isUp RETURN id"
+    wait_for("both others to miss it", lambda: all(cluster.ask(member, down) == [[3]] for member in cluster.running()))
+    blockers = [row["subject"] for row in plan(program, options, code=1) if row["level"] == "blocker"]
+    assert_equal(blockers, ["member 3"])

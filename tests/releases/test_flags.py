@@ -4,16 +4,16 @@ import http.client
 import json
 from typing import Any
 
+import pytest
 from openfeature import api
 from openfeature.contrib.provider.ofrep import OFREPProvider
 from openfeature.evaluation_context import EvaluationContext
 from openfeature.exception import ErrorCode
 
-from tests.harness.program import Program
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
+from tests.harness.sites import Single
 
-from . import sites
-from .report import Report, assert_equal
-from .sites import Server
 from .tenant import Tenant
 
 KEYS = [f"user-{number}" for number in range(1000)]
@@ -22,7 +22,7 @@ KEYS = [f"user-{number}" for number in range(1000)]
 class Application:
     """A new tenant, and a client that logs in with an API key of its user."""
 
-    def __init__(self, site: Server, name: str, has_alias: bool = False) -> None:
+    def __init__(self, site: Single, name: str, has_alias: bool = False) -> None:
         self.site, self.tenant = site, Tenant(site, name, has_alias).create()
         self.key = site.value("system", f"CALL apiKey.create('{self.tenant.user}', 'flags') YIELD key")
         self.login = {"Authorization": f"Bearer {self.key}"}
@@ -51,13 +51,13 @@ class Application:
             return response.status, response.getheader("ETag"), json.loads(response.read() or "null")
 
 
-def check(program: Program, report: Report) -> None:
-    with sites.server(program, "--http-console") as site:
-        for each in CHECKS:
-            report.run(each, site)
+@pytest.fixture(scope="module")
+def site(shared_program):
+    with sites.server(shared_program, "--http-console") as running:
+        yield running
 
 
-def on_and_off_are_read(site: Server) -> None:
+def test_on_and_off_are_read(site: Single) -> None:
     application = Application(site, "plain")
     for state, value in (("on", True), ("off", False), ("100%", True), ("0%", False)):
         application.set("new-ui", state)
@@ -70,7 +70,7 @@ def on_and_off_are_read(site: Server) -> None:
     assert_equal(application.client.get_string_details("new-ui", "text").error_code, ErrorCode.TYPE_MISMATCH)
 
 
-def a_percentage_is_stable_and_only_grows(site: Server) -> str:
+def test_a_percentage_is_stable_and_only_grows(site: Single) -> None:
     application = Application(site, "gradual")
 
     def chosen(state: str) -> set[str]:
@@ -81,16 +81,16 @@ def a_percentage_is_stable_and_only_grows(site: Server) -> str:
     # Each range is about four standard deviations wide on either side.
     assert 62 <= len(tenth) <= 138 and 437 <= len(half) <= 563, (len(tenth), len(half))
     assert tenth < half, f"the flag has gone off for {tenth - half}"
-    site.kill()
-    site.start()
+    site.server.kill()
+    site.server.start()
     assert_equal(chosen("10%"), tenth)
     details = application.details("beta")
     assert_equal((details.reason, details.flag_metadata["percent"]), ("SPLIT", 10))
     assert_equal(application.details("beta", None).error_code, ErrorCode.TARGETING_KEY_MISSING)
-    return f"10% is on for {len(tenth)} of {len(KEYS)} keys, and 50% for {len(half)}"
+    print(f"10% is on for {len(tenth)} of {len(KEYS)} keys, and 50% for {len(half)}")
 
 
-def a_flag_follows_a_release(site: Server) -> None:
+def test_a_flag_follows_a_release(site: Single) -> None:
     for name, way in (("switched", "alias"), ("changed", "in-place")):
         application = Application(site, name, has_alias=way == "alias")
         tenant = application.tenant
@@ -102,7 +102,7 @@ def a_flag_follows_a_release(site: Server) -> None:
         assert not application.is_on("tiers")
 
 
-def the_tenant_is_that_of_the_login(site: Server) -> None:
+def test_the_tenant_is_that_of_the_login(site: Single) -> None:
     acme, globex = Application(site, "acme"), Application(site, "globex")
     acme.set("reports", "on")
     acme.set("secret", "on")
@@ -118,7 +118,7 @@ def the_tenant_is_that_of_the_login(site: Server) -> None:
             assert_equal(acme.post(path, "{}", headers)[0], 401)
 
 
-def all_flags_have_an_entity_tag(site: Server) -> None:
+def test_all_flags_have_an_entity_tag(site: Single) -> None:
     application, body = Application(site, "bulk"), json.dumps({"context": {"targetingKey": "ana"}})
     for flag, state in (("one", "on"), ("two", "off"), ("three", "30%")):
         application.set(flag, state)
@@ -135,12 +135,3 @@ def all_flags_have_an_entity_tag(site: Server) -> None:
     for wrong, code in (("{", "PARSE_ERROR"), ('{"context": 1}', "INVALID_CONTEXT")):
         status, _, error = application.post("/one", wrong, application.login)
         assert_equal((status, error["errorCode"]), (400, code))
-
-
-CHECKS = [
-    on_and_off_are_read,
-    a_percentage_is_stable_and_only_grows,
-    a_flag_follows_a_release,
-    the_tenant_is_that_of_the_login,
-    all_flags_have_an_entity_tag,
-]

@@ -1,26 +1,13 @@
 """Changes that fail or reach too far, steps out of order, and callers without the right."""
 import neo4j
 
-from tests.harness.program import Program
+from tests.harness.assertions import assert_equal
+from tests.harness.sites import Site
 
-from . import interruptions, sites
-from .report import Report, assert_equal
-from .sites import Site
 from .tenant import ACCOUNTS, ANY_LATENCY, FAIL, INCONCLUSIVE, PASS, Tenant, failing
 
 
-def check(program: Program, report: Report) -> None:
-    with sites.server(program) as site:
-        for each in CHECKS:
-            report.run(each, site)
-        for step in ("start", "promote"):
-            for remedy in ("resumed", "removed"):
-                report.run(interruptions.a_killed_step, site, step, remedy)
-    for step in ("start", "promote"):
-        report.run(interruptions.a_full_disk, program, step)
-
-
-def a_rehearsal_that_fails_halfway_changes_nothing(site: Site) -> None:
+def test_a_rehearsal_that_fails_halfway_changes_nothing(site: Site) -> None:
     tenant = Tenant(site, "halfway").create()
     before = tenant.state(), tenant.version()
     for wrong in (
@@ -34,7 +21,7 @@ def a_rehearsal_that_fails_halfway_changes_nothing(site: Site) -> None:
     tenant.take(tenant.start_command(tenant.improvement()))
 
 
-def a_promotion_that_fails_halfway_is_undone(site: Site) -> None:
+def test_a_promotion_that_fails_halfway_is_undone(site: Site) -> None:
     tenant = Tenant(site, "twins").create()
     *others, denial = tenant.improvement().splitlines(keepends=True)
     # The policy, the data and an index are changed before the constraint fails.
@@ -49,7 +36,7 @@ def a_promotion_that_fails_halfway_is_undone(site: Site) -> None:
     tenant.assert_improved()
 
 
-def a_rollback_does_not_overwrite_a_client(site: Site) -> None:
+def test_a_rollback_does_not_overwrite_a_client(site: Site) -> None:
     tenant = Tenant(site, "overwritten").create()
     tenant.take(tenant.start_command(tenant.improvement()))
     tenant.take("promote --force")
@@ -59,7 +46,7 @@ def a_rollback_does_not_overwrite_a_client(site: Site) -> None:
     assert_equal((tenant.state(), tenant.latest_release()["state"]), (before, "promoted"))
 
 
-def steps_out_of_order_are_refused(site: Site) -> None:
+def test_steps_out_of_order_are_refused(site: Site) -> None:
     tenant = Tenant(site, "second", has_alias=True).create()
     for step in ("check", "promote --force", "rollback", "remove"):
         tenant.refuses("has no release", step)
@@ -84,7 +71,7 @@ def steps_out_of_order_are_refused(site: Site) -> None:
     assert site.program.attempt(f"release {start} system").returncode == 1, "`system` has got a release"
 
 
-def too_little_traffic_is_inconclusive(site: Site) -> None:
+def test_too_little_traffic_is_inconclusive(site: Site) -> None:
     tenant = Tenant(site, "quiet").create()
     tenant.take(tenant.start_command(tenant.improvement()))
     assert_equal(tenant.scorecard(INCONCLUSIVE)["requests"]["value"], 0)
@@ -94,7 +81,7 @@ def too_little_traffic_is_inconclusive(site: Site) -> None:
     tenant.scorecard(PASS, f"{ANY_LATENCY} --minimum 20")
 
 
-def errors_and_denials_fail_a_check(site: Site) -> None:
+def test_errors_and_denials_fail_a_check(site: Site) -> None:
     tenant = Tenant(site, "denied").create()
     with site.connect(tenant.user) as driver:
         for _ in range(10):
@@ -110,7 +97,7 @@ def errors_and_denials_fail_a_check(site: Site) -> None:
         tenant.take("remove")
 
 
-def a_change_stays_within_its_graph(site: Site) -> None:
+def test_a_change_stays_within_its_graph(site: Site) -> None:
     tenant, other = Tenant(site, "inside").create(), Tenant(site, "outside").create()
 
     def everything() -> object:
@@ -143,7 +130,7 @@ def a_change_stays_within_its_graph(site: Site) -> None:
     assert_equal(everything(), before)
 
 
-def only_administrators_reach_releases(site: Site) -> None:
+def test_only_administrators_reach_releases(site: Site) -> None:
     tenant = Tenant(site, "guarded", has_alias=True).create()
     # The built-in role applies to all graphs of the tenant, and the other one is copied to the forks.
     tenant.add_user("guarded_architect", "architect")
@@ -193,7 +180,7 @@ def assert_forbidden(driver: neo4j.Driver, graph: str, text: str) -> None:
         raise AssertionError(f"`{text}` on {graph} is allowed")
 
 
-def a_file_from_windows_is_read(site: Site) -> None:
+def test_a_file_from_windows_is_read(site: Site) -> None:
     tenant = Tenant(site, "windows").create()
     change = f"\ufeff// Größe; first\n{tenant.improvement()}\nCREATE (:Note {{text: 'Größe; 大'}})\n// The end.\n"
     tenant.refuses("line 9 of the change", tenant.start_command(f"{change};DROP INDEX missing".replace("\n", "\r\n")))
@@ -204,7 +191,7 @@ def a_file_from_windows_is_read(site: Site) -> None:
     assert_equal(site.value(tenant.name, "MATCH (n:Note) RETURN n.text"), "Größe; 大")
 
 
-def valid_time_is_promoted_and_rolled_back(site: Site) -> None:
+def test_valid_time_is_promoted_and_rolled_back(site: Site) -> None:
     periods = "FOR VALID_TIME ALL MATCH (c:Contract) RETURN c.id, c.fee, c.due, valid_from() AS t, valid_to() ORDER BY c.id, t"
     fee = "FOR VALID_TIME AS OF date('2024-09-01') MATCH (c:Contract {id: 7}) RETURN c.fee"
     change = (
@@ -233,17 +220,3 @@ def valid_time_is_promoted_and_rolled_back(site: Site) -> None:
         assert_equal(site.value(tenant.name, fee), 110)
         tenant.take("rollback")
         assert_equal(site.rows(tenant.name, periods), before)
-
-
-CHECKS = [
-    a_rehearsal_that_fails_halfway_changes_nothing,
-    a_promotion_that_fails_halfway_is_undone,
-    a_rollback_does_not_overwrite_a_client,
-    steps_out_of_order_are_refused,
-    too_little_traffic_is_inconclusive,
-    errors_and_denials_fail_a_check,
-    a_change_stays_within_its_graph,
-    only_administrators_reach_releases,
-    a_file_from_windows_is_read,
-    valid_time_is_promoted_and_rolled_back,
-]

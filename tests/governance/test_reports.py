@@ -6,20 +6,20 @@ import json
 import pathlib
 import secrets
 
+import pytest
 import standardwebhooks
 
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
-from tests.harness.program import Program
-from tests.releases import sites
-from tests.releases.report import Report, assert_equal
-from tests.releases.sites import PASSWORD, Server, Site
+from tests.harness.sites import PASSWORD, Single, Site
 
 from . import metering
 from .history import FOREIGN_RULE, UNITS_PER_SECOND, History, plant
 from .mailpit import Mailpit
 from .pages import Page, printed
 from .receiver import Answer, Request, receiving
-from .tools import CONDA_FORGE, Tools
+from .tools import CONDA_FORGE, find
 
 HOSTILE_JOBS = ["<script>alert(1)</script>", "\"><img src=x onerror=alert(1)>", "<!channel> &amp; {{7*7}}", "x\r\nBcc: eve@example.org"]
 OK: Answer = 200, "text/plain", b"ok"
@@ -39,25 +39,27 @@ class Office:
         return f"{self.history.total(tenant, 'queries'):,} queries"
 
 
-def check(program: Program, report: Report, tools: Tools) -> None:
-    history = plant(program, tools.plant)
-    (program.folder / "prices.toml").write_text(metering.PRICES)
-    with sites.server(program) as site:
-        begin(site)
-        for each in metering.CHECKS:
-            report.run(each, site, history)
-        for each in CHECKS:
-            report.run(each, site, history)
-        if chromium := tools.find("Install the package chromium.", "chromium", "chromium-browser"):
-            report.run(a_report_is_one_page, site, history, tools, pathlib.Path(chromium))
-        if path := tools.find(CONDA_FORGE, "mailpit"):
-            mailpit = Mailpit(path, program.folder)
-            with mailpit:
-                for mailing in MAIL_CHECKS:
-                    report.run(mailing, Office(site, history, mailpit))
+@pytest.fixture(scope="module")
+def history(shared_program):
+    (shared_program.folder / "prices.toml").write_text(metering.PRICES)
+    return plant(shared_program)
 
 
-def begin(site: Server) -> None:
+@pytest.fixture(scope="module")
+def site(shared_program, history):
+    """The history is planted before the server starts."""
+    with sites.server(shared_program) as running:
+        begin(running)
+        yield running
+
+
+@pytest.fixture(scope="module")
+def office(site, history):
+    with Mailpit(find(CONDA_FORGE, "mailpit"), site.program.folder) as mailpit:
+        yield Office(site, history, mailpit)
+
+
+def begin(site: Single) -> None:
     for tenant, graph in ("acme", "harbor"), ("globex", "vault"):
         site.run(
             "system",
@@ -84,18 +86,12 @@ def begin(site: Server) -> None:
             driver.execute_query(step, sha256="0" * 64, job=job, database_="harbor")
 
 
-def a_report_is_one_page(site: Site, history: History, tools: Tools, chromium: pathlib.Path) -> None:
-    folder = (tools.pages or site.program.folder).resolve()
-    folder.mkdir(parents=True, exist_ok=True)
-    site.program.run(f"report acme --week {history.week} --saved-per-query 2s --archive printed --to", str(folder / "acme.html"))
-    sheets = printed(chromium, folder / "acme.html")
-    assert_equal(len(sheets), 1)
-    text = " ".join(sheets[0].split())
-    parts = [f"{history.total('acme', 'queries'):,} queries", "Error budget", "informants", "Forecast", "upgrade", "assumption"]
-    assert_equal([part for part in parts if part not in text], [])
+@pytest.mark.parametrize("check", metering.CHECKS)
+def test_metering(site, history, check):
+    check(site, history)
 
 
-def archived_receipts_verify(site: Site, history: History) -> str:
+def test_archived_receipts_verify(site: Site, history: History) -> None:
     program, folder = site.program, site.program.folder / "kept" / "acme" / history.week
     program.run(f"report acme --week {history.week} --archive kept")
     keys = site.rows("system", "CALL graph.receiptKeys() YIELD key")
@@ -107,10 +103,10 @@ def archived_receipts_verify(site: Site, history: History) -> str:
     total, queries = folder / "total.jsonl", history.total("acme", "queries")
     total.write_text(total.read_text().replace(str(queries), str(queries + 1)))
     assert_equal(program.attempt(f"verify {folder / 'total.cose'} --log-key keys.pub --rows {total}").returncode, 1)
-    return f"{len(receipts)} receipts"
+    print(f"{len(receipts)} receipts")
 
 
-def the_webhook_is_signed_and_keeps_its_id(site: Site, history: History) -> None:
+def test_the_webhook_is_signed_and_keeps_its_id(site: Site, history: History) -> None:
     secret = f"whsec_{base64.b64encode(secrets.token_bytes(32)).decode()}"
     (site.program.folder / "secret").write_text(f"{secret}\n")
     answers = [(503, "text/plain", b"later"), OK]
@@ -135,13 +131,20 @@ def slack_text(requests: list[Request]) -> str:
     return str(body["text"])
 
 
-def slack_gets_the_summary(site: Site, history: History) -> None:
+def test_slack_gets_the_summary(site: Site, history: History) -> None:
     with receiving(lambda _: OK) as (url, requests):
         site.program.run(f"report acme --week {history.week} --slack {url}/services/T/B/x")
     assert f"{history.total('acme', 'queries'):,} queries" in slack_text(requests), requests
 
 
-def no_tenant_sees_the_figures_of_another(site: Site, history: History) -> None:
+def test_a_stopped_import_is_among_the_jobs(site: Site, history: History) -> None:
+    (site.program.folder / "rows.csv").write_text("id:ID,x:int\n1,1\n2,x\n")
+    assert site.program.attempt("import csv --graph vault --nodes Row=rows.csv --batch 1 --job nightly").returncode != 0
+    jobs = site.rows("system", "CALL usage.jobs('2000-01-01', '2999-01-01', 'globex') YIELD kind, job")
+    assert_equal(jobs, [{"kind": "import", "job": "nightly"}])
+
+
+def test_no_tenant_sees_the_figures_of_another(site: Site, history: History) -> None:
     program, week, auditor = site.program, f"--week {history.week}", site.credential("sam")
     assert FOREIGN_RULE in program.run(f"report globex {week}")
     own = [f"report acme {week}", "forecast", *[f"usage {week} --output {form}" for form in ("json", "csv", "cloudevents")]]
@@ -157,14 +160,19 @@ def no_tenant_sees_the_figures_of_another(site: Site, history: History) -> None:
         assert done.returncode != 0 and not done.stdout, done
 
 
-def a_stopped_import_is_among_the_jobs(site: Site, history: History) -> None:
-    (site.program.folder / "rows.csv").write_text("id:ID,x:int\n1,1\n2,x\n")
-    assert site.program.attempt("import csv --graph vault --nodes Row=rows.csv --batch 1 --job nightly").returncode != 0
-    jobs = site.rows("system", "CALL usage.jobs('2000-01-01', '2999-01-01', 'globex') YIELD kind, job")
-    assert_equal(jobs, [{"kind": "import", "job": "nightly"}])
+def test_a_report_is_one_page(site: Site, history: History, pytestconfig: pytest.Config) -> None:
+    chromium = pathlib.Path(find("Install the package chromium.", "chromium", "chromium-browser"))
+    folder = (pytestconfig.option.pages or site.program.folder).resolve()
+    folder.mkdir(parents=True, exist_ok=True)
+    site.program.run(f"report acme --week {history.week} --saved-per-query 2s --archive printed --to", str(folder / "acme.html"))
+    sheets = printed(chromium, folder / "acme.html")
+    assert_equal(len(sheets), 1)
+    text = " ".join(sheets[0].split())
+    parts = [f"{history.total('acme', 'queries'):,} queries", "Error budget", "informants", "Forecast", "upgrade", "assumption"]
+    assert_equal([part for part in parts if part not in text], [])
 
 
-def a_mail_arrives_once(office: Office) -> None:
+def test_a_mail_arrives_once(office: Office) -> None:
     for _ in range(2):
         office.site.program.run(office.report("acme --archive once --mail once@example.org"))
     [message] = office.mailpit.messages("once@example.org")
@@ -172,7 +180,7 @@ def a_mail_arrives_once(office: Office) -> None:
     assert office.queries("acme") in message["Text"] and office.queries("acme") in Page(message["HTML"]).text, message
 
 
-def a_mail_server_that_is_down_is_tried_again(office: Office) -> None:
+def test_a_mail_server_that_is_down_is_tried_again(office: Office) -> None:
     program, mailpit = office.site.program, office.mailpit
     with receiving(lambda _: OK) as (url, requests), concurrent.futures.ThreadPoolExecutor() as pool:
         command = office.report(f"acme --archive late --mail late@example.org --slack {url}")
@@ -187,7 +195,7 @@ def a_mail_server_that_is_down_is_tried_again(office: Office) -> None:
     assert_equal((len(mailpit.messages("late@example.org")), len(requests)), (1, 1))
 
 
-def each_tenant_of_a_file_gets_its_own(office: Office) -> None:
+def test_each_tenant_of_a_file_gets_its_own(office: Office) -> None:
     lines = [f'[{tenant}]\nmail = ["{tenant}@example.org"]\n' for tenant in ("acme", "erased", "globex")]
     (office.site.program.folder / "recipients.toml").write_text("".join(lines))
     for _ in range(2):
@@ -198,7 +206,7 @@ def each_tenant_of_a_file_gets_its_own(office: Office) -> None:
         assert office.queries(tenant) in message["Text"] and other not in message["HTML"] + message["Text"], message
 
 
-def the_digest_has_the_net_retention(office: Office) -> None:
+def test_the_digest_has_the_net_retention(office: Office) -> None:
     command = f"usage digest --prices prices.toml --archive digests --mail board@example.org {office.mailpit.options}"
     for _ in range(2):
         office.site.program.run(f"{command} --week {office.history.week}")
@@ -207,7 +215,7 @@ def the_digest_has_the_net_retention(office: Office) -> None:
     assert all(tenant in Page(message["HTML"]).text for tenant in metering.TENANTS), message["HTML"]
 
 
-def hostile_names_stay_text(office: Office) -> str:
+def test_hostile_names_stay_text(office: Office) -> None:
     program, source = office.site.program, "CALL usage.jobs('2000-01-01', '2999-01-01', 'acme') YIELD job, state, started"
     listing = f"{source} RETURN job, state, toString(date(started)) AS day"
     wait_for("the jobs to be at rest", lambda: all(row["state"] == "at rest" for row in office.site.rows("system", listing)))
@@ -222,20 +230,4 @@ def hostile_names_stay_text(office: Office) -> str:
     assert "<" not in slack_text(requests), requests
     program.refuses("address", f"report acme {office.mailpit.options} --mail", "odd@example.org\r\nBcc: eve@example.org")
     assert program.attempt("report", "../acme", "--archive", "outside").returncode != 0
-    return f"{len(jobs)} names of jobs"
-
-
-CHECKS = [
-    archived_receipts_verify,
-    the_webhook_is_signed_and_keeps_its_id,
-    slack_gets_the_summary,
-    a_stopped_import_is_among_the_jobs,
-    no_tenant_sees_the_figures_of_another,
-]
-MAIL_CHECKS = [
-    a_mail_arrives_once,
-    a_mail_server_that_is_down_is_tried_again,
-    each_tenant_of_a_file_gets_its_own,
-    the_digest_has_the_net_retention,
-    hostile_names_stay_text,
-]
+    print(f"{len(jobs)} names of jobs")

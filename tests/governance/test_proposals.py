@@ -6,15 +6,17 @@ import statistics
 import tempfile
 import time
 
+import pytest
+
+from tests.harness import sites
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
-from tests.harness.program import Program, Row
-from tests.releases import sites
-from tests.releases.report import Report, assert_equal
-from tests.releases.sites import Site
+from tests.harness.program import Row
+from tests.harness.sites import Site
 
 from . import drifts, history
 from .gitea import EMAIL, ROBOT, Gitea, Repository, new_key
-from .tools import CONDA_FORGE, Tools
+from .tools import CONDA_FORGE, find, require_signing
 
 FILE, BRANCH = "access/prod.toml", "retrograph/access-prod"
 COMMENTS = "# Reviewed every quarter.", "# Analysts work for the harbor office.", "# agreed in the contract"
@@ -72,31 +74,33 @@ class Environment:
         self.propose()
 
 
-def check(program: Program, report: Report, tools: Tools) -> None:
-    if not ((path := tools.find(CONDA_FORGE, "gitea")) and tools.can_sign_commits()):
-        return
-    history.plant(program, tools.plant)
-    with tempfile.TemporaryDirectory() as folder, sites.server(program) as site:
-        gitea = Gitea(path, pathlib.Path(folder))
-        with gitea:
-            new_key(program.folder / "key")
-            gitea.add_signing_key(program.folder / "key")
-            (program.folder / "token").write_text(gitea.tokens[ROBOT])
-            drifts.begin(site)
-            environment = Environment(site, Repository(gitea, "access", {FILE: with_comments(program.run("access export"))}))
-            seconds: list[float] = []
-            for name in drifts.DRIFTS:
-                failed = report.failed
-                report.run(a_pull_request_mends, environment, name, seconds)
-                if report.failed > failed:
-                    environment.settle()
-            if seconds:
-                times = f"{statistics.median(seconds):.1f} s in the median and {max(seconds):.1f} s at most"
-                print(f"  {len(seconds)} of {len(drifts.DRIFTS)} drifts are mended; from drift to pull request: {times}")
-            for each in CHECKS:
-                if report.matching in each.__name__:
-                    report.run(each, environment)
-                    environment.settle()
+@pytest.fixture(scope="module")
+def shared_environment(shared_program):
+    program, path = shared_program, find(CONDA_FORGE, "gitea")
+    require_signing()
+    history.plant(program)
+    with tempfile.TemporaryDirectory() as folder, sites.server(program) as site, Gitea(path, pathlib.Path(folder)) as gitea:
+        new_key(program.folder / "key")
+        gitea.add_signing_key(program.folder / "key")
+        (program.folder / "token").write_text(gitea.tokens[ROBOT])
+        drifts.begin(site)
+        yield Environment(site, Repository(gitea, "access", {FILE: with_comments(program.run("access export"))}))
+
+
+@pytest.fixture
+def environment(shared_environment):
+    yield shared_environment
+    shared_environment.settle()
+
+
+@pytest.fixture(scope="module")
+def seconds():
+    """The times from a drift to its pull request."""
+    taken: list[float] = []
+    yield taken
+    if taken:
+        times = f"{statistics.median(taken):.1f} s in the median and {max(taken):.1f} s at most"
+        print(f"\n{len(taken)} of {len(drifts.DRIFTS)} drifts are mended; from drift to pull request: {times}")
 
 
 def with_comments(text: str) -> str:
@@ -107,7 +111,8 @@ def with_comments(text: str) -> str:
     return text
 
 
-def a_pull_request_mends(environment: Environment, name: str, seconds: list[float]) -> None:
+@pytest.mark.parametrize("name", drifts.DRIFTS)
+def test_a_pull_request_mends(environment: Environment, name: str, seconds: list[float]) -> None:
     site, repository, old = environment.site, environment.repository, environment.copy()
     site.run("system", drifts.DRIFTS[name])
     began = time.monotonic()
@@ -137,7 +142,7 @@ def a_pull_request_mends(environment: Environment, name: str, seconds: list[floa
     seconds.append(taken)
 
 
-def there_is_one_request_for_all_drifts(environment: Environment) -> None:
+def test_there_is_one_request_for_all_drifts(environment: Environment) -> None:
     environment.limit("rows", 1000)
     assert_equal(environment.propose(), "opened")
     number, commit = environment.request()["number"], environment.repository.head(BRANCH)
@@ -150,7 +155,7 @@ def there_is_one_request_for_all_drifts(environment: Environment) -> None:
     assert not environment.has_parity(environment.copy()), "the command has merged"
 
 
-def a_drift_that_is_undone_closes_its_request(environment: Environment) -> None:
+def test_a_drift_that_is_undone_closes_its_request(environment: Environment) -> None:
     environment.limit("rows", 2000)
     assert_equal(environment.propose(), "opened")
     environment.apply()
@@ -160,7 +165,7 @@ def a_drift_that_is_undone_closes_its_request(environment: Environment) -> None:
     assert "| 0 times |" not in environment.request()["body"], environment.request()["body"]
 
 
-def a_declined_request_is_not_opened_again(environment: Environment) -> None:
+def test_a_declined_request_is_not_opened_again(environment: Environment) -> None:
     environment.limit("rows", 3000)
     assert_equal(environment.propose(), "opened")
     environment.repository.close(environment.request())
@@ -169,7 +174,7 @@ def a_declined_request_is_not_opened_again(environment: Environment) -> None:
     assert_equal(environment.propose(), "opened")
 
 
-def policy_tests_notice_a_lost_denial(environment: Environment) -> None:
+def test_policy_tests_notice_a_lost_denial(environment: Environment) -> None:
     environment.site.run("system", "DENY READ {salary} ON GRAPH harbor NODES Person TO analyst")
     assert_equal(environment.propose(), "opened")
     file = environment.copy(BRANCH)
@@ -179,7 +184,7 @@ def policy_tests_notice_a_lost_denial(environment: Environment) -> None:
     assert_equal(environment.site.program.attempt(command).returncode, 1)
 
 
-def small_changes_are_batched(environment: Environment) -> None:
+def test_small_changes_are_batched(environment: Environment) -> None:
     began, batch = time.monotonic(), f"--batch {BATCH_SECONDS}s"
     environment.limit("rows", 4000)
     assert_equal((environment.propose(batch), environment.repository.requests()), ("waiting", []))
@@ -189,7 +194,7 @@ def small_changes_are_batched(environment: Environment) -> None:
     assert_equal(environment.request()["title"], f"Change 2 rules in {FILE}")
 
 
-def a_rule_that_keeps_changing_is_proposed(environment: Environment) -> None:
+def test_a_rule_that_keeps_changing_is_proposed(environment: Environment) -> None:
     deadline, value = time.monotonic() + 3 * BATCH_SECONDS, 5000
     while time.monotonic() < deadline:
         environment.limit("rows", value := value + 1)
@@ -198,14 +203,14 @@ def a_rule_that_keeps_changing_is_proposed(environment: Environment) -> None:
     raise AssertionError("each change begins the wait anew")
 
 
-def runs_at_the_same_time_open_one_request(environment: Environment) -> None:
+def test_runs_at_the_same_time_open_one_request(environment: Environment) -> None:
     environment.limit("rows", 6000)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         results = list(pool.map(environment.propose, [""] * 3))
     assert_equal((results.count("opened"), len(environment.repository.requests())), (1, 1))
 
 
-def a_forge_that_is_down_is_tried_again(environment: Environment) -> None:
+def test_a_forge_that_is_down_is_tried_again(environment: Environment) -> None:
     gitea, latest = environment.repository.gitea, environment.repository.requests("all")
     environment.limit("rows", 7000)
     gitea.stop()
@@ -220,14 +225,14 @@ def a_forge_that_is_down_is_tried_again(environment: Environment) -> None:
     assert_equal(environment.request()["number"], max((request["number"] for request in latest), default=0) + 1)
 
 
-def a_wrong_token_is_refused_and_not_shown(environment: Environment) -> None:
+def test_a_wrong_token_is_refused_and_not_shown(environment: Environment) -> None:
     token = "0123456789" * 4
     (environment.site.program.folder / "wrong").write_text(token)
     done = environment.site.program.attempt(environment.command.replace("-file token", "-file wrong"))
     assert done.returncode == 1 and token not in done.stderr and "trying again" not in done.stderr, done
 
 
-def a_stale_plan_is_not_applied(environment: Environment) -> None:
+def test_a_stale_plan_is_not_applied(environment: Environment) -> None:
     file, program = environment.copy(), environment.site.program
     environment.limit("rows", 8000)
     program.run(f"access plan {file}")
@@ -237,7 +242,7 @@ def a_stale_plan_is_not_applied(environment: Environment) -> None:
     assert_equal(program.run("access export"), before)
 
 
-def the_fix_of_a_forecast_is_proposed(environment: Environment) -> None:
+def test_the_fix_of_a_forecast_is_proposed(environment: Environment) -> None:
     tight = history.UNITS_PER_SECOND * 3 // 4
     limit = "CALL tenant.list() YIELD name, limits WHERE name = 'acme' RETURN limits.unitsPerSecond"
     environment.site.run("system", f"CALL tenant.setLimits('acme', {{unitsPerSecond: {tight}}})")
@@ -251,18 +256,3 @@ def the_fix_of_a_forecast_is_proposed(environment: Environment) -> None:
     assert environment.site.value("system", limit) > tight
     # The rejections under the old limit are no reason to raise the new one.
     assert_equal(environment.propose("--forecast"), "no drift")
-
-
-CHECKS = [
-    there_is_one_request_for_all_drifts,
-    a_drift_that_is_undone_closes_its_request,
-    a_declined_request_is_not_opened_again,
-    policy_tests_notice_a_lost_denial,
-    small_changes_are_batched,
-    a_rule_that_keeps_changing_is_proposed,
-    runs_at_the_same_time_open_one_request,
-    a_forge_that_is_down_is_tried_again,
-    a_wrong_token_is_refused_and_not_shown,
-    a_stale_plan_is_not_applied,
-    the_fix_of_a_forecast_is_proposed,
-]

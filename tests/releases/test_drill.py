@@ -6,19 +6,18 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import signal
 import subprocess
 
+import pytest
 from pages import anchors
 
+from tests.harness import sites, tools
+from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
-from tests.harness.program import Program
-from tests.harness.skips import skip
+from tests.harness.program import ROOT, Program
 
-from . import sites
-from .files import ROOT, assert_unchanged, fingerprint
-from .report import Report, assert_equal
+from .files import assert_unchanged, fingerprint
 from .tenant import Tenant
 
 SECONDS_MAX = 600
@@ -27,13 +26,13 @@ REQUESTS = 30
 FAULTS_COMPARED = 3
 
 
-def check(program: Program, report: Report) -> None:
-    with sites.server(program) as site:
+@pytest.fixture(scope="module")
+def program(shared_program):
+    """The program with a backup of recorded traffic."""
+    with sites.server(shared_program) as site:
         Tenant(site, "harbor", has_alias=True).create().send_traffic(REQUESTS)
-        program.run("backup create", str(program.folder / "backup"))
-    report.run(a_drill_loses_nothing_and_alerts, program)
-    report.run(a_seed_decides_the_schedule, program)
-    report.run(a_killed_drill_leaves_no_process, program)
+        shared_program.run("backup create", str(shared_program.folder / "backup"))
+    return shared_program
 
 
 def started(program: Program, options: str) -> subprocess.Popen[str]:
@@ -55,7 +54,7 @@ def processes(program: Program) -> list[int]:
     return found
 
 
-def a_drill_loses_nothing_and_alerts(program: Program) -> str:
+def test_a_drill_loses_nothing_and_alerts(program: Program) -> None:
     untouched = fingerprint(program.folder / "backup")
     with started(program, "--faults leader,quota --hold 8s --seed 7 --report drill.html") as drill:
         try:
@@ -78,16 +77,14 @@ def a_drill_loses_nothing_and_alerts(program: Program) -> str:
     for file, anchor in (link.split("#") for link in links):
         assert anchor in anchors((ROOT / file).read_text(encoding="utf-8")), f"{file} has no heading for #{anchor}"
 
-    if shutil.which("prometheus"):
-        assert "RetrographDown" in leader["alerts"] and leader["alertSeconds"] is not None, leader
-        assert "RetrographPrivacyBudget" in quota["alerts"], quota
-    else:
-        skip("releases/alerts", "Prometheus is missing.", "Install prometheus, or run scripts/test_tools.sh as root.")
+    tools.require(tools.TEST_TOOLS, "prometheus")
+    assert "RetrographDown" in leader["alerts"] and leader["alertSeconds"] is not None, leader
+    assert "RetrographPrivacyBudget" in quota["alerts"], quota
     failed, requests = (sum(phase[column] for phase in phases) for column in ("failed", "requests"))
-    return f"no commit was lost, {failed} of {requests} requests failed, alerts: {leader['alerts'] + quota['alerts']}"
+    print(f"no commit was lost, {failed} of {requests} requests failed, alerts: {leader['alerts'] + quota['alerts']}")
 
 
-def a_seed_decides_the_schedule(program: Program) -> str:
+def test_a_seed_decides_the_schedule(program: Program) -> None:
     def schedule() -> list[str]:
         """The first faults of a drill, which is then interrupted."""
         with started(program, "--hold 1s --seed 7") as drill:
@@ -103,10 +100,10 @@ def a_seed_decides_the_schedule(program: Program) -> str:
         return first
 
     assert_equal(schedule(), first := schedule())
-    return ", ".join(first)
+    print(", ".join(first))
 
 
-def a_killed_drill_leaves_no_process(program: Program) -> None:
+def test_a_killed_drill_leaves_no_process(program: Program) -> None:
     untouched = fingerprint(program.folder / "backup")
     with started(program, "--faults pause --hold 3s") as drill:
         assert drill.stderr
