@@ -28,7 +28,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb gauntlet docs docs-commands
+CHECKS ?= test-build test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
@@ -85,6 +85,11 @@ test-long: setup test-tools ## Run the slow suites: all drivers, long fault runs
 .PHONY: test-tools
 test-tools:
 	@scripts/test_tools.sh
+
+# The suites install their Python packages themselves. This target only does it earlier, beside the build.
+.PHONY: test-packages
+test-packages:
+	for folder in tests tests/privacy; do REQUIREMENTS=$$folder/requirements.txt scripts/python.sh --or-skip $@ --version; done
 
 .PHONY: test-build test-slow
 test-build: setup

@@ -18,10 +18,10 @@ cd "$(dirname "$self")/.."
 logs=${CARGO_TARGET_DIR:-target}/suites
 
 compiling=(test-build test-programs lint-clippy)
-static=(lint-format lint-python lint-console docs)
+static=(lint-format lint-python lint-console docs test-packages)
 # The longest come first, so that the lanes end at about the same time.
-sharing=(test-rust console-tests governance feeds gds spark query-api-neo4j formats alerts copilot drivers-cluster
-  docs-commands custody gauntlet duckdb tck privacy drivers faults compat receipts psi tiles query-api manifests)
+sharing=(test-rust console-tests governance spark query-api-neo4j copilot docs-commands compat formats alerts
+  drivers-cluster feeds faults custody drivers duckdb gds psi gauntlet tck privacy receipts tiles query-api manifests)
 
 is_among() { [[ " ${*:2} " == *" $1 "* ]]; }
 
