@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Python with what scripts/ needs, in an environment of its own in the target directory: python.sh ARGUMENT…
+# Python with the linters, in an environment of its own in the target directory: python.sh ARGUMENT…
 # REQUIREMENTS names another list of packages; the environment is then named after its folder.
 # With `--or-skip NAME` as its first arguments, the check of that name is skipped if the environment cannot be made.
 set -euo pipefail
