@@ -28,6 +28,7 @@ pub mod property;
 pub(crate) mod regex;
 pub mod registry;
 pub(crate) mod show;
+mod signature;
 pub mod spatial;
 mod strings;
 pub(crate) mod temporal;
@@ -46,6 +47,7 @@ pub use registry::{AggregateFunction, aggregate, aggregates, all, scalar};
 use retrograph_admission::{CancelToken, Reservation};
 use retrograph_graph::GraphRead;
 use retrograph_graph::value::{Map, Value, ViewNumber};
+pub use signature::Signature;
 pub use spatial::point_of;
 pub use temporal::instant_utc;
 
