@@ -167,7 +167,7 @@ pub fn fan_out(
         Length::Shortest { .. } | Length::Program => 1.0,
         Length::Variable { min, max } => {
             let back = || degree(schema, types, is_start.map(|is_start| !is_start));
-            repeated(schema, forth, back, (min, max))
+            repeated(forth, back, (min, max))
         }
     }
 }
@@ -176,12 +176,7 @@ pub fn fan_out(
 ///
 /// There are as many walks from either end, so both multiply alike behind their first step: by the lesser of the two, as no more
 /// nodes can lead on than the smaller side has. A folder has many files, but only one folder above it, and most files end a walk.
-pub fn repeated(
-    schema: &dyn Schema,
-    forth: f64,
-    back: impl FnOnce() -> f64,
-    (min, max): (u32, Option<u32>),
-) -> f64 {
+pub fn repeated(forth: f64, back: impl FnOnce() -> f64, (min, max): (u32, Option<u32>)) -> f64 {
     let max = max
         .unwrap_or(u32::MAX)
         .min(min.saturating_add(DEPTH_ESTIMATED_MAX));
@@ -206,7 +201,7 @@ pub fn program_fan_out(program: &PathProgram, schema: &dyn Schema, is_reversed: 
             segment.hops.iter().map(of_hop).product::<f64>() * kept
         };
         let repeat = segment.repeat.unwrap_or((1, Some(1)));
-        found *= repeated(schema, once(is_reversed), || once(!is_reversed), repeat);
+        found *= repeated(once(is_reversed), || once(!is_reversed), repeat);
     }
     match program.select {
         Select::All => found.min(1e12),

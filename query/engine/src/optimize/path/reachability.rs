@@ -26,7 +26,7 @@ pub(crate) fn mark(plan: &mut Plan, rules: &Rules) {
     }
     each_pipeline(&mut plan.pipeline, &mut |pipeline| {
         least_lengths(pipeline, None, rules);
-        split_walks(pipeline, &mut plan.slot_names, rules);
+        split_walks(pipeline, &mut plan.slot_names);
     });
 }
 
@@ -176,9 +176,9 @@ fn is_least_length(call: &AggregateCall) -> bool {
 }
 
 /// Makes two of each marked walk with a least length above 1, where that pays.
-fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, rules: &Rules) {
+fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>) {
     for at in (0..pipeline.steps.len()).rev() {
-        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names, rules) {
+        if let Some(operator) = split_walk(&mut pipeline.steps[at].operator, names) {
             pipeline.steps.insert(
                 at,
                 Step {
@@ -191,11 +191,7 @@ fn split_walks(pipeline: &mut Pipeline, names: &mut Vec<Arc<str>>, rules: &Rules
 }
 
 /// Takes the first relationships off a walk, and gives what enumerates them. The rest has a least length of 1.
-fn split_walk(
-    operator: &mut Operator,
-    names: &mut Vec<Arc<str>>,
-    rules: &Rules,
-) -> Option<Operator> {
+fn split_walk(operator: &mut Operator, names: &mut Vec<Arc<str>>) -> Option<Operator> {
     let Operator::ExpandVariable {
         walk,
         min: min @ 2..,

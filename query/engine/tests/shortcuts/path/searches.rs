@@ -3,7 +3,7 @@
 use rand::prelude::*;
 use retrograph_engine::{QueryError, RunOptions};
 
-use crate::shortcuts::{Runner, passed};
+use crate::shortcuts::Runner;
 
 /// Nodes between which relationships of two types are drawn, loops and parallel ones too.
 fn random_graph(nodes: u32, links: u64) -> Runner {

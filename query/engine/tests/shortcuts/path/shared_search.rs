@@ -2,7 +2,7 @@
 
 use retrograph_engine::RunOptions;
 
-use crate::shortcuts::{Runner, passed};
+use crate::shortcuts::Runner;
 
 /// Many paths are equally short, some relationships are parallel or loops, and the last nodes are reached by none.
 const GRAPH: [&str; 4] = [
