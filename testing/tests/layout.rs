@@ -1,5 +1,5 @@
-//! The layout of the repository: folders stay small, no test file is left out of its crate's test program, and the
-//! history rows have one interface.
+//! The layout of the repository: folders stay small, no test file is left out of its crate's test program, the
+//! history rows have one interface, and the core imports no feature.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -91,17 +91,82 @@ fn a_crate_that_has_unit_tests_or_examples_runs_them() {
             continue;
         };
         let manifest = fs::read_to_string(top.with_file_name("Cargo.toml")).unwrap_or_default();
-        let is_off = |key: &str| manifest.contains(&format!("\n{key} = false")) && manifest.contains("[lib]");
+        let is_off = |key: &str| {
+            manifest.contains(&format!("\n{key} = false")) && manifest.contains("[lib]")
+        };
         for path in entries(&folder).into_iter().filter(|path| is_rust(path)) {
             let source = fs::read_to_string(&path).expect("the file can be read");
             let has_tests = source.contains("#[test]") || source.contains("#[tokio::test");
-            assert!(!has_tests || !is_off("test"), "remove `test = false` for {path:?}");
+            assert!(
+                !has_tests || !is_off("test"),
+                "remove `test = false` for {path:?}"
+            );
             let fences = source.lines().filter_map(|line| {
                 let comment = line.trim_start().strip_prefix("//")?;
-                comment.trim_start_matches(['/', '!', ' ']).strip_prefix("```")
+                comment
+                    .trim_start_matches(['/', '!', ' '])
+                    .strip_prefix("```")
             });
-            let has_examples = fences.step_by(2).any(|language| ["", "rust", "no_run"].contains(&language));
-            assert!(!has_examples || !is_off("doctest"), "remove `doctest = false` for {path:?}");
+            let has_examples = fences
+                .step_by(2)
+                .any(|language| ["", "rust", "no_run"].contains(&language));
+            assert!(
+                !has_examples || !is_off("doctest"),
+                "remove `doctest = false` for {path:?}"
+            );
+        }
+    }
+}
+
+/// The folders of the features. Crates below them belong to them.
+const FEATURES: [&str; 5] = [
+    "query/extensions",
+    "server/extensions",
+    "tiering/backup",
+    "tiering/cold",
+    "tiering/custody",
+];
+
+/// The crates outside those folders that may import a feature. The benchmarks are no part of the product.
+const ASSEMBLERS: [&str; 3] = ["server/daemon", "client/cli", "benches"];
+
+#[test]
+fn only_the_daemon_the_command_and_features_import_a_feature() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("");
+    let read = |folder: &str| {
+        fs::read_to_string(root.join(folder).join("Cargo.toml")).expect("the manifest can be read")
+    };
+    let workspace = read("");
+    let (_, members) = workspace
+        .split_once("members = [")
+        .expect("the workspace has members");
+    let members = members
+        .split(']')
+        .next()
+        .unwrap_or_default()
+        .split('"')
+        .skip(1)
+        .step_by(2);
+    let (features, core): (Vec<_>, Vec<_>) = members.partition(|folder| {
+        FEATURES
+            .iter()
+            .any(|top| Path::new(folder).starts_with(top))
+    });
+    let name_of = |folder: &&str| read(folder).split('"').nth(1).map(str::to_owned);
+    let features = Vec::from_iter(features.iter().filter_map(name_of));
+    assert!(features.contains(&"retrograph-views".to_owned()) && core.contains(&"server/net"));
+    for folder in core.into_iter().filter(|it| !ASSEMBLERS.contains(it)) {
+        let manifest = read(folder);
+        let lines = manifest
+            .lines()
+            .skip_while(|line| *line != "[dependencies]")
+            .skip(1);
+        for line in lines.take_while(|line| !line.starts_with('[')) {
+            let name = line.split(['.', ' ']).next().unwrap_or_default();
+            assert!(
+                !features.iter().any(|it| it == name),
+                "{folder} imports the feature {name}"
+            );
         }
     }
 }

@@ -20,7 +20,7 @@ use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
-use retrograph_net::{Access, Options, Server, UsageOptions, bolt};
+use retrograph_net::{Access, Options, Server, bolt};
 use retrograph_server::{Database, OpenOptions};
 
 use point::{Answered, Load};
@@ -98,7 +98,7 @@ pub fn run(settings: &Settings) -> anyhow::Result<Report> {
     if settings.usage {
         return usage::measure(settings, &mut report).map(|()| report);
     }
-    with_server(settings, UsageOptions::default(), |served| {
+    with_server(settings, true, |served| {
         let (database, graph, load) = (&served.database, &served.graph, served.load);
         if !settings.receipts {
             measure(settings, database, graph, load, &mut report)?;
@@ -119,7 +119,7 @@ struct Served {
 
 fn with_server<T>(
     settings: &Settings,
-    usage: UsageOptions,
+    records_usage: bool,
     work: impl FnOnce(&Served) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let directory = tempfile::tempdir()?;
@@ -130,10 +130,13 @@ fn with_server<T>(
         actor: "bench".into(),
     };
     let listen = SocketAddr::from(([127, 0, 0, 1], 0));
+    let features = retrograph_daemon::local_settings().settings;
+    let mut features = features.context("the environment has wrong settings")?;
+    features.usage.record = records_usage;
     let options = Options {
         bolt: Some(bolt::Options::new(listen)),
         grpc: Some(retrograph_net::grpc::Options::new(listen)),
-        usage,
+        extensions: retrograph_daemon::extensions(&features),
         ..Options::new(access)
     };
     let server = Server::listen(Arc::clone(&database), options)?;

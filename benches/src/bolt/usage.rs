@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use retrograph_net::UsageOptions;
-
 use super::{Report, Settings, point, with_server};
 
 /// How long a turn is.
@@ -11,12 +9,8 @@ const TURN: Duration = Duration::from_millis(250);
 
 pub(super) fn measure(settings: &Settings, report: &mut Report) -> anyhow::Result<()> {
     let turns = (settings.seconds / TURN.as_secs_f64()).ceil() as u32;
-    let unrecorded = UsageOptions {
-        is_recorded: false,
-        ..UsageOptions::default()
-    };
-    let [without, with] = with_server(settings, unrecorded, |without| {
-        with_server(settings, UsageOptions::default(), |with| {
+    let [without, with] = with_server(settings, false, |without| {
+        with_server(settings, true, |with| {
             let loads = [without.load, with.load];
             point::in_turns(turns, |side| point::closed(loads[side as usize], TURN))
         })

@@ -112,7 +112,9 @@ impl Responder {
         let (certificate, key) = authority.server()?.write(folder.path(), "server")?;
         let (server, user, password) = Running::with_users(|options| {
             options.tls = Some(TlsFiles { certificate, key });
-            options.psi.is_fair = is_fair;
+            let mut partners = retrograph_partners::Feature::default();
+            partners.planner.is_fair = is_fair;
+            options.extensions = vec![Arc::new(retrograph_approvals::Feature), Arc::new(partners)];
         })?;
         Ok(Self {
             server,

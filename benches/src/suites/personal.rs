@@ -9,6 +9,7 @@ use clap::Parser;
 use retrograph_custody::Custody;
 use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_escrow::PrivateKey;
+use retrograph_extension::{Environment, Registry};
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 use retrograph_objects::{Credentials, Objects};
@@ -116,7 +117,10 @@ pub fn run(settings: &Settings, out: &mut dyn Write) -> Result<()> {
     let open_store = |url: &str| {
         Objects::open(url, &Credentials::default(), true).map_err(|error| error.to_string())
     };
-    Custody::attach(&database, Box::new(open_store), None);
+    Custody::attach(
+        &mut Registry::new(&database, Environment::default()),
+        Arc::new(open_store),
+    );
     let custodians = ["first", "second"].map(|name| {
         (
             name,

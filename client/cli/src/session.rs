@@ -4,15 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use retrograph_config::settings::Engine;
-use retrograph_copilot::Copilot;
-use retrograph_daemon::{SessionError, attach_cold_tier, attach_custody, limit_queries};
+use retrograph_daemon::{Opening, SessionError};
 use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
 };
 use retrograph_graph::value::Value;
 use retrograph_server::MemberIdentity;
-use retrograph_server::{Database, OpenOptions, Receipt, Wanted};
+use retrograph_server::{Database, Receipt, Wanted};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
 use crate::failure::Failure;
@@ -23,7 +21,7 @@ use crate::{builds, settings};
 
 /// Opens a data directory that exists.
 pub fn open(data: &Path) -> Result<Arc<Database>, Failure> {
-    open_with(data, OpenOptions::default(), &settings::of_engine()?)
+    open_with(data, Opening::Existing)
 }
 
 /// Opens a data directory for a command that changes nothing. A backup, and the directory of a stopped member, stay as
@@ -37,32 +35,16 @@ pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
 
 /// Opens a data directory without changing a byte of it.
 pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
-    let database = Database::open_to_read(data)?;
-    limit_queries(&database, &settings::of_engine()?)?;
-    attach_cold_tier(&database, &settings::of_cold()?);
-    attach_custody(&database, &settings::of_repositories()?);
-    Copilot::attach(&database);
-    retrograph_gds::attach(&database);
-    retrograph_release::attach(&database, None);
-    retrograph_views::Views::attach(&database, None);
-    Ok(database)
+    open_with(data, Opening::ToRead)
 }
 
 /// Opens a data directory, or makes it.
 pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
-    open_with(data, OpenOptions::creating(), &settings::of_engine()?)
+    open_with(data, Opening::OrCreate)
 }
 
-fn open_with(data: &Path, options: OpenOptions, engine: &Engine) -> Result<Arc<Database>, Failure> {
-    let database = Database::open(data, options)?;
-    limit_queries(&database, engine)?;
-    attach_cold_tier(&database, &settings::of_cold()?);
-    attach_custody(&database, &settings::of_repositories()?);
-    Copilot::attach(&database);
-    retrograph_gds::attach(&database);
-    retrograph_release::attach(&database, None);
-    retrograph_views::Views::attach(&database, None);
-    Ok(database)
+fn open_with(data: &Path, opening: Opening) -> Result<Arc<Database>, Failure> {
+    Ok(retrograph_daemon::open(data, opening, &settings::local()?)?)
 }
 
 /// A conversation with a data directory of this process, and what ends its statements beside Ctrl-C.

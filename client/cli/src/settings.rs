@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
 use retrograph_config::settings::Backup;
-use retrograph_config::settings::{Cold, Engine, General, SECTIONS, declarations};
+use retrograph_config::settings::{General, SECTIONS, declarations};
 use retrograph_config::{CONFIG_VARIABLE, Declaration, Loaded, Settings, Sources, load};
 
 use crate::failure::{Failure, Kind};
@@ -18,16 +18,9 @@ const DATA: &str = "data";
 /// The flag that names the file.
 const CONFIG: &str = "config";
 
-/// How the variables of the section `engine` begin.
-const ENGINE_VARIABLES: &str = "RETROGRAPH_ENGINE_";
-/// How those of the section `backup` begin.
+/// How the variables of the section `backup` begin.
 const BACKUP_VARIABLES: &str = "RETROGRAPH_BACKUP_";
 const IMPORT_VARIABLES: &str = "RETROGRAPH_IMPORT_";
-const COLD_VARIABLES: &str = "RETROGRAPH_COLD_";
-const REPOSITORY_VARIABLES: [&str; 2] = [
-    "RETROGRAPH_BACKUP_CREDENTIALS_FILE",
-    "RETROGRAPH_BACKUP_METADATA_SERVICE",
-];
 
 /// What the command line says about settings.
 #[derive(Clone, Debug, Default)]
@@ -67,32 +60,16 @@ impl SettingArguments {
     }
 }
 
-/// What the environment says about single queries, for commands that open a data directory themselves.
-pub fn of_engine() -> Result<Engine, Failure> {
-    Ok(of_variables(ENGINE_VARIABLES)?.engine)
+/// What the environment says, for commands that open a data directory themselves.
+pub fn local() -> Result<Settings, Failure> {
+    checked(retrograph_daemon::local_settings())
 }
 
-/// The same about the files that queries may read; `folder` is what the command line says.
+/// What the environment says about the files that queries may read; `folder` is what the command line says.
 pub fn of_files(folder: Option<&Path>) -> Result<General, Failure> {
     let mut general = of_variables(IMPORT_VARIABLES)?.general;
     general.import_dir = folder.map(Path::to_owned).or(general.import_dir);
     Ok(general)
-}
-
-/// The same about cold history.
-pub fn of_cold() -> Result<Cold, Failure> {
-    Ok(of_variables(COLD_VARIABLES)?.cold)
-}
-
-/// The same about the credentials of repositories, with which the backup of the keyring is reached.
-pub fn of_repositories() -> Result<Backup, Failure> {
-    let environment = std::env::vars_os()
-        .filter(|(name, _)| REPOSITORY_VARIABLES.iter().any(|wanted| name == wanted));
-    let loaded = load(&Sources {
-        environment: environment.collect(),
-        ..Sources::default()
-    });
-    Ok(checked(loaded)?.backup)
 }
 
 fn of_variables(prefix: &str) -> Result<Settings, Failure> {

@@ -9,27 +9,17 @@ use parking_lot::{Mutex, MutexGuard};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyTuple};
-use retrograph_config::{Sources, load};
-use retrograph_copilot::Copilot;
-use retrograph_daemon::{attach_cold_tier, attach_custody, limit_queries};
+use retrograph_daemon::{Opening, local_settings};
 use retrograph_engine::functions::instant_named;
 use retrograph_engine::{AsOf, Collected, OpenTransaction, Origin, RunOptions, Summary};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::Version;
-use retrograph_server::{Database, OpenOptions, Receipt, Scope, Wanted};
+use retrograph_server::{Database, Receipt, Scope, Wanted};
 
 use crate::errors::{Class, of_query};
 use crate::values::Converter;
 use crate::waiting::cancellable;
-
-/// How the variables of the environment begin that apply, as they do to commands that open a data directory.
-const VARIABLES: [&str; 4] = [
-    "RETROGRAPH_ENGINE_",
-    "RETROGRAPH_COLD_",
-    "RETROGRAPH_BACKUP_CREDENTIALS_FILE",
-    "RETROGRAPH_BACKUP_METADATA_SERVICE",
-];
 
 /// Where a statement runs.
 #[derive(FromPyObject)]
@@ -63,34 +53,17 @@ pub(crate) struct OpenDatabase {
 }
 
 fn open(path: &Path, create: bool) -> Result<Arc<Database>, String> {
-    let applies = |name: &str| VARIABLES.iter().any(|start| name.starts_with(start));
-    let environment = std::env::vars_os()
-        .filter(|(name, _)| applies(&name.to_string_lossy()))
-        .collect();
-    let loaded = load(&Sources {
-        environment,
-        ..Sources::default()
-    });
+    let loaded = local_settings();
     let settings = loaded.settings.ok_or_else(|| {
         Vec::from_iter(loaded.problems.iter().map(ToString::to_string)).join("; ")
     })?;
-    let database = match Database::is_backup(path) {
-        true => Database::open_to_read(path),
-        false => Database::open(
-            path,
-            OpenOptions {
-                create,
-                ..OpenOptions::default()
-            },
-        ),
+    let opening = match (Database::is_backup(path), create) {
+        (true, _) => Opening::ToRead,
+        (false, true) => Opening::OrCreate,
+        (false, false) => Opening::Existing,
     };
-    let database = database.map_err(|error| chain(&error))?;
-    limit_queries(&database, &settings.engine).map_err(|error| chain(&error))?;
-    attach_cold_tier(&database, &settings.cold);
-    attach_custody(&database, &settings.backup);
-    Copilot::attach(&database);
-    retrograph_gds::attach(&database);
-    retrograph_views::Views::attach(&database, None);
+    let database =
+        retrograph_daemon::open(path, opening, &settings).map_err(|error| chain(&error))?;
     database.resume_retention(&|| true);
     Ok(database)
 }

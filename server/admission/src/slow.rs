@@ -43,6 +43,14 @@ pub struct SlowQuery {
     pub failure: Option<&'static str>,
 }
 
+impl SlowQuery {
+    /// Whether a user may see the query. A user who is confined sees only their own.
+    #[must_use]
+    pub fn is_shown_to(&self, user_name: &str, is_confined: bool) -> bool {
+        !is_confined || *self.user_name == *user_name
+    }
+}
+
 /// See the module.
 #[derive(Debug)]
 pub struct SlowLog {

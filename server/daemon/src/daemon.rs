@@ -6,20 +6,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
-use retrograph_cold::tier::Service;
 use retrograph_config::Settings;
 use retrograph_identity::{Authenticator, Directory, ensure_admin, procedures, read_issuers};
 use retrograph_net::{Access, Options, Server, Stop, machine_bytes};
 use retrograph_raft::MemberId;
-use retrograph_server::{Database, DatabaseError, MemberIdentity, OpenOptions, Recorder};
+use retrograph_server::{Database, DatabaseError, MemberIdentity, OpenOptions};
 use tracing::{info, warn};
 
-use crate::backups::{self, ServerBackups};
 use crate::database::{actor, disabled_rules, limit_queries, read_csv_from, read_passphrase};
 use crate::member::Member;
 use crate::options::{caches, options};
-use crate::{DaemonError, address_file, attach_cold_tier, check, custody};
-use retrograph_custody::Custody;
+use crate::{DaemonError, address_file, backups, check};
 
 /// The last format that every released member writes.
 const FORMAT_LEVEL_MIN: usize = 5;
@@ -28,9 +25,6 @@ const FORMAT_LEVEL_MIN: usize = 5;
 pub struct OpenedDaemon {
     options: Options,
     new_credential: Option<PathBuf>,
-    backups: ServerBackups,
-    tiering: Service,
-    custody: retrograph_custody::Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -39,10 +33,6 @@ pub struct OpenedDaemon {
 pub struct Daemon {
     server: Server,
     console_url: Option<String>,
-    recorder: Recorder,
-    backups: ServerBackups,
-    tiering: Service,
-    custody: retrograph_custody::Service,
     database: Arc<Database>,
     member: Option<Member>,
 }
@@ -92,8 +82,6 @@ impl OpenedDaemon {
                 (Arc::clone(&member.database), Some(member))
             }
         };
-        let tiering = attach_cold_tier(&database, &settings.cold);
-        let custody = custody::attach(&database, &settings.backup, member.as_ref());
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
             if let Some(member) = &member {
@@ -116,21 +104,9 @@ impl OpenedDaemon {
                 },
                 None,
             ),
-            false => users(
-                &database,
-                &custody,
-                settings.access.token_issuers.as_deref(),
-            )
-            .map_err(DaemonError::Users)?,
+            false => users(&database, settings.access.token_issuers.as_deref())
+                .map_err(DaemonError::Users)?,
         };
-        let backups = ServerBackups::start(
-            &settings.backup,
-            &database,
-            member.as_ref().map(|member| &member.cluster),
-        )?;
-        let tiering =
-            Service::start(tiering, settings.cold.interval).map_err(DaemonError::Thread)?;
-        let custody = retrograph_custody::Service::start(custody).map_err(DaemonError::Thread)?;
         let options = Options {
             cluster: member.as_ref().map(|member| Arc::clone(&member.cluster)),
             ..options(settings, access)
@@ -138,9 +114,6 @@ impl OpenedDaemon {
         Ok(Self {
             options,
             new_credential,
-            backups,
-            tiering,
-            custody,
             database,
             member,
         })
@@ -159,9 +132,6 @@ impl OpenedDaemon {
     pub fn listen(self) -> Result<Daemon, DaemonError> {
         let Self {
             options,
-            backups,
-            tiering,
-            custody,
             database,
             member,
             ..
@@ -169,7 +139,6 @@ impl OpenedDaemon {
         let is_plain = options.tls.is_none();
         let server = Server::listen(Arc::clone(&database), options);
         let server = server.map_err(|error| DaemonError::Listen(error.into()))?;
-        let recorder = Recorder::start(Arc::clone(&database)).map_err(DaemonError::Thread)?;
         // What others reach may be encrypted, for a name that this machine does not go by.
         let plain = server
             .grpc_address()
@@ -188,10 +157,6 @@ impl OpenedDaemon {
         Ok(Daemon {
             server,
             console_url,
-            recorder,
-            backups,
-            tiering,
-            custody,
             database,
             member,
         })
@@ -240,10 +205,6 @@ impl Daemon {
     pub fn run(self) -> Result<(), DaemonError> {
         let Self {
             server,
-            recorder,
-            backups,
-            tiering,
-            custody,
             database,
             member,
             ..
@@ -267,10 +228,6 @@ impl Daemon {
         served.map_err(DaemonError::Thread)?;
         address_file::withdraw(database.path());
         info!("stopping: making everything durable");
-        drop(recorder);
-        drop(custody);
-        drop(tiering);
-        drop(backups);
         database.flush()?;
         drop(database);
         if let Some(member) = member {
@@ -349,7 +306,6 @@ fn create_first_graph(database: &Database, default: Option<&str>) -> Result<(), 
 /// Lets the users of the database in. If there is none, it creates the first and returns the file with the password.
 fn users(
     database: &Arc<Database>,
-    custody: &Arc<Custody>,
     issuers: Option<&Path>,
 ) -> Result<(Access, Option<PathBuf>), Box<dyn std::error::Error + Send + Sync>> {
     // A wrong file is refused before the first user is created, so that the place of the password is always told.
@@ -364,11 +320,7 @@ fn users(
         false => None,
     };
     let authenticator = Arc::new(authenticator);
-    let of_custody = custody
-        .entries()
-        .into_iter()
-        .map(|entry| entry.procedure(&authenticator));
-    for procedure in procedures(&authenticator).into_iter().chain(of_custody) {
+    for procedure in procedures(&authenticator) {
         database.engine().register_procedure(procedure);
     }
     Ok((Access::Users(authenticator), new_credential))

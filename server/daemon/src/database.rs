@@ -13,10 +13,7 @@ use retrograph_server::Database;
 use crate::DaemonError;
 
 /// Holds queries to what the settings say.
-///
-/// # Errors
-/// The settings name an unknown rule.
-pub fn limit_queries(database: &Database, settings: &Engine) -> Result<(), DaemonError> {
+pub(crate) fn limit_queries(database: &Database, settings: &Engine) -> Result<(), DaemonError> {
     database.engine().disable_rules(disabled_rules(settings)?);
     database
         .engine()

@@ -18,21 +18,21 @@
 pub mod address_file;
 mod backups;
 pub mod check;
-mod cold;
-mod custody;
 mod daemon;
 mod database;
 mod error;
+mod extensions;
 pub mod index_builds;
+mod local;
 pub mod member;
 mod options;
 mod session;
 
 pub use backups::backup_options;
-pub use cold::attach_cold_tier;
-pub use custody::attach_custody;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
-pub use database::{actor, limit_queries, read_csv_from, read_passphrase};
+pub use database::{actor, read_csv_from, read_passphrase};
 pub use error::DaemonError;
+pub use extensions::extensions;
+pub use local::{Opening, local_settings, open};
 pub use options::CONSOLE_ADDRESS;
 pub use session::{Session, SessionError};

@@ -7,8 +7,8 @@ use retrograph_config::{Bytes, CertificateName, Presence, Settings};
 use retrograph_net::client_certificate::{ClientCertificates, UserName};
 use retrograph_net::tls::TlsFiles;
 use retrograph_net::{
-    Access, AdmissionSettings, Options, TurnOptions, UsageOptions, allow_open_files, bolt, grpc,
-    http, machine_bytes, traces,
+    Access, AdmissionSettings, Options, TurnOptions, allow_open_files, bolt, grpc, http,
+    machine_bytes, traces,
 };
 use retrograph_server::Caches;
 use tracing::warn;
@@ -42,11 +42,7 @@ pub(crate) fn options(settings: &Settings, access: Access) -> Options {
         workers_max: settings.server.workers_max,
         turns: turns(&settings.admission),
         traces: trace_options(&settings.traces),
-        usage: UsageOptions {
-            is_recorded: settings.usage.record,
-            interval: settings.usage.interval,
-            sample_ratio: settings.usage.sample_ratio.0,
-        },
+        extensions: crate::extensions(settings),
         ..Options::new(access)
     }
 }

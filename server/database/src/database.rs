@@ -18,6 +18,7 @@ use retrograph_graph::kv::RocksOptions;
 use retrograph_graph::turns::{Kept, Wanted};
 use retrograph_graph::{Graph, GraphOptions, GraphRead, ImageOptions};
 use retrograph_raft::{DriverOptions, GroupId, LogOptions, LogStore, MemberId};
+use retrograph_runtime::{Task, Tasks};
 
 pub(crate) use self::error::listed;
 pub use self::error::{DatabaseError, GroupError};
@@ -33,15 +34,14 @@ use crate::cluster::format_levels::Levels;
 use crate::cluster::leads::Leads;
 use crate::cluster::member::{Member, MemberIdentity};
 use crate::cluster::moving::Leaving;
-use crate::cluster::placement::Placement;
 use crate::cluster::{OUTCOME_TIME, SharedCloser};
 use crate::cold::ColdAccess;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::group::Group;
 use crate::group_location::Place;
-use crate::index_builder::{IndexBuilder, Notifier};
-use crate::keyring::{KeyringAnswerer, MemberKeyring};
-use crate::maintenance::{Groups, Maintenance};
+use crate::index_builder::{self, Notifier};
+use crate::keyring::MemberKeyring;
+use crate::maintenance::{self, Groups};
 use crate::procedures;
 use crate::receipts::{self, Receipts};
 use crate::registry::{
@@ -49,8 +49,7 @@ use crate::registry::{
 };
 use crate::replication::Replication;
 use crate::residency::{self, Regional};
-use crate::retention::CountElsewhere;
-use crate::retention::Keeper;
+use crate::retention::{self, CountElsewhere};
 
 /// The name of the graph that describes the others.
 pub(crate) const SYSTEM: &str = "system";
@@ -89,11 +88,12 @@ pub struct Database {
     // The order is that of dropping: no flush or step of a build may run on a closed group, no group
     // outlive the log.
     pub(crate) receipts: Receipts,
-    pub(crate) placement: OnceLock<Placement>,
+    pub(crate) placement: OnceLock<Task>,
     /// None where the directory can only be read.
-    pub(crate) keeper: Option<Keeper>,
-    _index_builder: IndexBuilder,
-    _maintenance: Maintenance,
+    pub(crate) keeper: Option<Task>,
+    _index_builder: Task,
+    _maintenance: Task,
+    pub(crate) tasks: Tasks,
     pub(crate) engine: Engine,
     pub(crate) groups: Groups,
     pub(crate) system: Arc<Group>,
@@ -128,7 +128,6 @@ pub struct Database {
     pub(crate) archiving: Archiving,
     pub(crate) cold: Arc<ColdAccess>,
     pub(crate) keyring: Arc<MemberKeyring>,
-    pub(crate) keyring_answerer: OnceLock<KeyringAnswerer>,
     pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
     list: Arc<Latest<GraphList>>,
     pub(crate) holders: Latest<Holders>,
@@ -295,13 +294,15 @@ impl Database {
         keyring.follow(system.graph());
         let groups: Groups = Arc::default();
         groups.lock().insert(SYSTEM_GROUP, system.clone());
-        let maintenance = Maintenance::start(groups.clone()).map_err(DatabaseError::Thread)?;
-        let index_builder =
-            IndexBuilder::start(groups.clone(), notifier.clone()).map_err(DatabaseError::Thread)?;
+        let tasks = Tasks::default();
+        let maintenance =
+            maintenance::start(&tasks, groups.clone()).map_err(DatabaseError::Thread)?;
+        let index_builder = index_builder::start(&tasks, groups.clone(), &notifier)
+            .map_err(DatabaseError::Thread)?;
         let keeper = match directory.is_read_only() {
             true => None,
             false => Some(
-                Keeper::start(Arc::clone(system.graph()), groups.clone())
+                retention::start(&tasks, Arc::clone(system.graph()), groups.clone())
                     .map_err(DatabaseError::Thread)?,
             ),
         };
@@ -335,6 +336,7 @@ impl Database {
             keeper,
             _index_builder: index_builder,
             _maintenance: maintenance,
+            tasks,
             engine,
             groups,
             system,
@@ -357,7 +359,6 @@ impl Database {
             archiving,
             cold,
             keyring,
-            keyring_answerer: OnceLock::new(),
             repositories: OnceLock::new(),
             list,
             holders: Latest::new(Holders::read),
@@ -492,6 +493,12 @@ impl Database {
         let mut groups = groups.iter();
         let (id, _) = groups.find(|(_, group)| Arc::ptr_eq(group.graph(), graph))?;
         self.notifier.trouble(*id)
+    }
+
+    /// What starts the background tasks of this database.
+    #[must_use]
+    pub const fn tasks(&self) -> &Tasks {
+        &self.tasks
     }
 
     /// Makes the state of every open graph durable and shortens the logs, so that the next opening

@@ -1,17 +1,16 @@
-//! The thread that builds indexes (see [`retrograph_graph::build`]): step after step, in turn for
+//! The task that builds indexes (see [`retrograph_graph::build`]): step after step, in turn for
 //! every open graph that has some to build.
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use retrograph_errors::chain;
-use retrograph_graph::background;
 use retrograph_graph::ids::IndexId;
 use retrograph_graph::{BuildWaker, CommitError, Graph, StepBounds};
 use retrograph_raft::GroupId;
+use retrograph_runtime::{Backoff, Round, Schedule, Task, Tasks, Waker};
 
 use crate::maintenance::Groups;
 use crate::receipts::record_builds;
@@ -22,96 +21,42 @@ const RETRY: Duration = Duration::from_secs(1);
 /// How often it is stated in the ledger how far indexes have come.
 const RECORD_PERIOD: Duration = Duration::from_secs(5);
 
-/// Wakes the thread, and says what it met.
+/// Wakes the task, and says what it met.
 #[derive(Clone, Default)]
-pub(crate) struct Notifier(Arc<Shared>);
-
-#[derive(Default)]
-struct Shared {
-    state: Mutex<State>,
-    changed: Condvar,
-}
-
-#[derive(Default)]
-struct State {
-    stop: bool,
-    /// Whether there may be something to build.
-    is_rung: bool,
+pub(crate) struct Notifier {
+    waker: Waker,
     /// Why the last step of a group failed.
-    troubles: HashMap<GroupId, String>,
+    troubles: Arc<Mutex<HashMap<GroupId, String>>>,
 }
 
 impl Notifier {
-    /// Has the thread look for indexes to build.
+    /// Has the task look for indexes to build.
     pub(crate) fn ring(&self) {
-        self.0.state.lock().is_rung = true;
-        self.0.changed.notify_all();
+        self.waker.wake();
     }
 
     /// What a graph calls when it has an index to build.
     pub(crate) fn waker(&self) -> BuildWaker {
-        let notifier = self.clone();
-        Arc::new(move || notifier.ring())
+        let waker = self.waker.clone();
+        Arc::new(move || waker.wake())
     }
 
     /// Why indexes of a group are not being built, if they are not.
     pub(crate) fn trouble(&self, group: GroupId) -> Option<String> {
-        self.0.state.lock().troubles.get(&group).cloned()
-    }
-
-    fn is_stopped(&self) -> bool {
-        self.0.state.lock().stop
-    }
-
-    /// Sleeps until there is something to do. Returns whether the thread goes on.
-    fn wait(&self) -> bool {
-        let mut state = self.0.state.lock();
-        while !state.stop && !state.is_rung {
-            if state.troubles.is_empty() {
-                self.0.changed.wait(&mut state);
-            } else if self.0.changed.wait_for(&mut state, RETRY).timed_out() {
-                break;
-            }
-        }
-        state.is_rung = false;
-        !state.stop
+        self.troubles.lock().get(&group).cloned()
     }
 }
 
-/// The thread; it ends when this is dropped, with the step it is at.
-pub(crate) struct IndexBuilder {
-    notifier: Notifier,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl IndexBuilder {
-    pub(crate) fn start(groups: Groups, notifier: Notifier) -> std::io::Result<Self> {
-        let heard = notifier.clone();
-        let thread = background::start("retrograph-index", move || run(&groups, &heard))?;
-        Ok(Self {
-            notifier,
-            thread: Some(thread),
-        })
-    }
-}
-
-impl Drop for IndexBuilder {
-    fn drop(&mut self) {
-        self.notifier.0.state.lock().stop = true;
-        self.notifier.0.changed.notify_all();
-        if let Some(thread) = self.thread.take() {
-            // It has nothing to say but that it panicked, which it has said already.
-            let _ = thread.join();
-        }
-    }
-}
-
-fn run(groups: &Groups, notifier: &Notifier) {
-    while notifier.wait() {
-        // Round after round, until a round finds nothing that can be built.
+/// Starts the task. A stop waits for the step that it is at.
+pub(crate) fn start(tasks: &Tasks, groups: Groups, notifier: &Notifier) -> std::io::Result<Task> {
+    let schedule = Schedule::when_woken("index").retried(Backoff::constant(RETRY));
+    let heard = notifier.clone();
+    tasks.start_with(&notifier.waker, schedule, move |round| {
         let mut recorded = HashMap::new();
-        while build_round(groups, notifier, &mut recorded) {}
-    }
+        while step_in_each(&groups, &heard, &mut recorded, round) {}
+        let trouble = heard.troubles.lock().values().next().cloned();
+        trouble.map_or(Ok(()), Err)
+    })
 }
 
 /// When the builds of a graph were last recorded, and which indexes were populating then.
@@ -145,10 +90,11 @@ impl Recorded {
     clippy::print_stderr,
     reason = "the embedded member has no log to write to"
 )]
-fn build_round(
+fn step_in_each(
     groups: &Groups,
     notifier: &Notifier,
     recorded: &mut HashMap<GroupId, Recorded>,
+    round: &Round<'_>,
 ) -> bool {
     let open: Vec<_> = groups
         .lock()
@@ -157,7 +103,7 @@ fn build_round(
         .collect();
     let mut is_more = false;
     for (id, group) in open {
-        if notifier.is_stopped() {
+        if round.is_stopping() {
             return false;
         }
         if group.is_led_elsewhere() {
@@ -166,11 +112,11 @@ fn build_round(
         match recorded.entry(id).or_default().step(group.graph()) {
             Ok(was_taken) => {
                 is_more |= was_taken;
-                notifier.0.state.lock().troubles.remove(&id);
+                notifier.troubles.lock().remove(&id);
             }
             Err(error) => {
                 let error = chain(&error);
-                let known = notifier.0.state.lock().troubles.insert(id, error.clone());
+                let known = notifier.troubles.lock().insert(id, error.clone());
                 if known.is_none() {
                     eprintln!("retrograph: an index of group {id} cannot be built: {error}");
                 }

@@ -68,13 +68,13 @@ pub use group::FlushError;
 pub use health::Trouble;
 pub use holds::HoldInfo;
 pub use keyring::{
-    KEYRING_FILE, KeyringAnswerer, KeyringError, MemberKeyring, generation_domain, restore_keyring,
-    subject_key, text_domain,
+    KEYRING_FILE, KeyringError, MemberKeyring, generation_domain, restore_keyring, subject_key,
+    text_domain,
 };
 pub use receipts::{
     Difference, JobKind, JobProgress, JobState, JobStep, KeptOpening, Receipt, ReceiptError,
-    ReceiptPolicy, RecordedRequest, Recorder, Replay, ReplayError, Scope, Traffic, Verdict, Wanted,
-    Withheld, check_openings, is_time_observed, is_uncommitted, ledger_name, policies_in_force,
+    ReceiptPolicy, RecordedRequest, Replay, ReplayError, Scope, Traffic, Verdict, Wanted, Withheld,
+    check_openings, is_time_observed, is_uncommitted, keep_records, ledger_name, policies_in_force,
     read_parameters, recorded_signing_keys, spend_of, write_output, write_parameters,
 };
 pub use registry::Relative;

@@ -1,17 +1,16 @@
-//! The thread that makes graphs durable in the background, so that a restart replays little.
+//! The task that makes graphs durable in the background, so that a restart replays little.
 //!
 //! It also finds out whether a store that met an error in the background, such as of a full disk, can still be
 //! written, before the next commit does; and lets a group go on once its store has room again.
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use retrograph_errors::chain;
-use retrograph_graph::background;
 use retrograph_raft::GroupId;
+use retrograph_runtime::{Schedule, Task, Tasks};
 
 use crate::group::Group;
 use crate::health::{UNWRITTEN, report, tell};
@@ -34,33 +33,11 @@ const LOAD_IDLE: Duration = Duration::from_secs(10);
 /// The open groups of a member.
 pub(crate) type Groups = Arc<Mutex<HashMap<GroupId, Arc<Group>>>>;
 
-/// The thread; it ends when this is dropped.
-pub(crate) struct Maintenance {
-    stop: Arc<(Mutex<bool>, Condvar)>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Maintenance {
-    pub(crate) fn start(groups: Groups) -> std::io::Result<Self> {
-        let stop = Arc::new((Mutex::new(false), Condvar::new()));
-        let stopped = stop.clone();
-        let thread = background::start("retrograph-flush", move || run(&groups, &stopped))?;
-        Ok(Self {
-            stop,
-            thread: Some(thread),
-        })
-    }
-}
-
-impl Drop for Maintenance {
-    fn drop(&mut self) {
-        *self.stop.0.lock() = true;
-        self.stop.1.notify_all();
-        if let Some(thread) = self.thread.take() {
-            // It has nothing to say but that it panicked, which it has said already.
-            let _ = thread.join();
-        }
-    }
+pub(crate) fn start(tasks: &Tasks, groups: Groups) -> std::io::Result<Task> {
+    let mut seen = HashMap::new();
+    tasks.start(Schedule::every("flush", PERIOD), move |_| {
+        round(&groups, &mut seen)
+    })
 }
 
 /// What is known of a group's flushes.
@@ -95,51 +72,42 @@ fn due_bytes(mut unflushed: Vec<u64>) -> u64 {
     first_beyond.unwrap_or(u64::MAX).min(UNFLUSHED_BYTES_MAX)
 }
 
-fn run(groups: &Groups, stop: &(Mutex<bool>, Condvar)) {
-    let mut seen: HashMap<GroupId, Seen> = HashMap::new();
-    loop {
-        {
-            let mut stopped = stop.0.lock();
-            if !*stopped {
-                stop.1.wait_for(&mut stopped, PERIOD);
+fn round(groups: &Groups, seen: &mut HashMap<GroupId, Seen>) -> Result<(), String> {
+    let mut outcome = Ok(());
+    let open = groups.lock().clone();
+    seen.retain(|id, _| open.contains_key(id));
+    let due_bytes = due_bytes(open.values().map(|group| group.unflushed_bytes()).collect());
+    for (id, group) in open {
+        group.clean();
+        group.graph().end_idle_load(LOAD_IDLE);
+        let seen = seen.entry(id).or_default();
+        if group.write_failure().is_some() {
+            let is_early = seen.failed.is_some_and(|at| at.elapsed() < RETRY);
+            if !is_early {
+                seen.failed = Some(Instant::now());
+                if group.recover() {
+                    seen.failed = None;
+                    tell(&group.name(), "takes writes again");
+                }
             }
-            if *stopped {
-                return;
-            }
+            continue;
         }
-        let open = groups.lock().clone();
-        seen.retain(|id, _| open.contains_key(id));
-        let due_bytes = due_bytes(open.values().map(|group| group.unflushed_bytes()).collect());
-        for (id, group) in open {
-            group.clean();
-            group.graph().end_idle_load(LOAD_IDLE);
-            let seen = seen.entry(id).or_default();
-            if group.write_failure().is_some() {
-                let is_early = seen.failed.is_some_and(|at| at.elapsed() < RETRY);
-                if !is_early {
-                    seen.failed = Some(Instant::now());
-                    if group.recover() {
-                        seen.failed = None;
-                        tell(&group.name(), "takes writes again");
-                    }
+        if !seen.is_due(&group, due_bytes) {
+            continue;
+        }
+        // Nothing is lost: the log keeps what the store does not have.
+        match group.flush() {
+            Ok(()) => seen.failed = None,
+            Err(error) => {
+                if seen.failed.replace(Instant::now()).is_none() {
+                    let cause = format!("{}; {UNWRITTEN}", chain(&error));
+                    report(&group.name(), "cannot write its files", &cause);
                 }
-                continue;
-            }
-            if !seen.is_due(&group, due_bytes) {
-                continue;
-            }
-            // Nothing is lost: the log keeps what the store does not have.
-            match group.flush() {
-                Ok(()) => seen.failed = None,
-                Err(error) => {
-                    if seen.failed.replace(Instant::now()).is_none() {
-                        let cause = format!("{}; {UNWRITTEN}", chain(&error));
-                        report(&group.name(), "cannot write its files", &cause);
-                    }
-                }
+                outcome = Err(chain(&error));
             }
         }
     }
+    outcome
 }
 
 #[cfg(test)]

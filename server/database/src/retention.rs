@@ -5,15 +5,14 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::rows::meta::TIER_FORMAT;
-use retrograph_graph::{CommitInfo, Graph, GraphError, background};
+use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_raft::{GroupId, MemberId};
+use retrograph_runtime::{Round, Schedule, Task, Tasks};
 
 use crate::cold::ColdTierError;
 use crate::database::{Database, DatabaseError};
@@ -225,7 +224,7 @@ impl Database {
         retention::set(&self.engine, self.system.graph(), &info, periods, by)?;
         move_horizons(self.system.graph(), &self.groups)?;
         if let Some(keeper) = &self.keeper {
-            keeper.ring();
+            keeper.wake();
         }
         Ok(())
     }
@@ -339,7 +338,7 @@ impl Database {
                 report(name, UNMOVED, &chain(&error));
             }
         }
-        keeper.ring();
+        keeper.wake();
     }
 
     fn limited_graphs(&self) -> Result<Vec<Arc<str>>, DatabaseError> {
@@ -412,82 +411,35 @@ fn due(graph: &Graph, until: SystemTime, micros: i64) -> Result<Option<Version>,
     Ok(is_due.then_some(version))
 }
 
-#[derive(Default)]
-struct Signal {
-    is_stopped: bool,
-    is_rung: bool,
-}
-
-/// The thread; it ends when this is dropped.
-pub(crate) struct Keeper {
-    signal: Arc<(Mutex<Signal>, Condvar)>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Keeper {
-    pub(crate) fn start(system: Arc<Graph>, groups: Groups) -> std::io::Result<Self> {
-        let signal = Arc::new((Mutex::new(Signal::default()), Condvar::new()));
-        let heard = Arc::clone(&signal);
-        let thread = background::start("retrograph-keep", move || run(&system, &groups, &heard))?;
-        Ok(Self {
-            signal,
-            thread: Some(thread),
-        })
-    }
-
-    /// Has the thread look at once.
-    fn ring(&self) {
-        self.signal.0.lock().is_rung = true;
-        self.signal.1.notify_all();
-    }
-}
-
-impl Drop for Keeper {
-    fn drop(&mut self) {
-        self.signal.0.lock().is_stopped = true;
-        self.signal.1.notify_all();
-        if let Some(thread) = self.thread.take() {
-            // It has nothing to say but that it panicked, which it has said already.
-            let _ = thread.join();
+/// Starts the task that moves horizons, and removes the history behind them.
+pub(crate) fn start(tasks: &Tasks, system: Arc<Graph>, groups: Groups) -> std::io::Result<Task> {
+    let mut failed = HashSet::new();
+    tasks.start(Schedule::every("retention", PERIOD), move |round| {
+        let moved = move_horizons(&system, &groups).map_err(|error| chain(&error));
+        if let Err(cause) = &moved {
+            report("system", UNASKED, cause);
         }
-    }
+        moved.and(sweep(&groups, &mut failed, round))
+    })
 }
 
-fn run(system: &Arc<Graph>, groups: &Groups, signal: &(Mutex<Signal>, Condvar)) {
-    // The groups whose files could not be written the last time.
-    let mut failed: HashSet<GroupId> = HashSet::new();
-    loop {
-        {
-            let mut heard = signal.0.lock();
-            if !heard.is_stopped && !heard.is_rung {
-                signal.1.wait_for(&mut heard, PERIOD);
-            }
-            heard.is_rung = false;
-            if heard.is_stopped {
-                return;
-            }
+/// `failed` has the groups whose files could not be written the last time.
+fn sweep(groups: &Groups, failed: &mut HashSet<GroupId>, round: &Round<'_>) -> Result<(), String> {
+    let (open, mut outcome) = (groups.lock().clone(), Ok(()));
+    for (id, group) in open {
+        if group.graph().horizon().max(group.graph().tiers().boundary) == Version(0) {
+            continue;
         }
-        if let Err(error) = move_horizons(system, groups) {
-            report("system", UNASKED, &chain(&error));
-        }
-        let open: Vec<_> = groups
-            .lock()
-            .iter()
-            .map(|(id, group)| (*id, Arc::clone(group)))
-            .collect();
-        for (id, group) in open {
-            if group.graph().horizon().max(group.graph().tiers().boundary) == Version(0) {
-                continue;
-            }
-            match group.graph().sweep(&|| !signal.0.lock().is_stopped) {
-                Ok(_) => drop(failed.remove(&id)),
-                Err(error) => {
-                    if failed.insert(id) {
-                        let cause = chain(&error);
-                        report(&group.name(), "cannot remove its old history", &cause);
-                    }
+        match group.graph().sweep(&|| !round.is_stopping()) {
+            Ok(_) => drop(failed.remove(&id)),
+            Err(error) => {
+                let cause = chain(&error);
+                if failed.insert(id) {
+                    report(&group.name(), "cannot remove its old history", &cause);
                 }
+                outcome = Err(cause);
             }
         }
     }
+    outcome
 }

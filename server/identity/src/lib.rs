@@ -53,7 +53,7 @@ pub use first_start::{
 };
 pub use password::PasswordError;
 pub use principal::{Principal, Proof};
-pub use procedures::{Arguments, CHANGE_PASSWORD, Call, Entry, Rows, procedures};
+pub use procedures::{Arguments, CHANGE_PASSWORD, Call, Entry, ForUsers, Rows, procedures};
 pub use recovery::{Reset, reset_password};
 pub use role::{Action, Actions, EVERY_GRAPH, Grant, ROLES};
 pub use secret::Secret;

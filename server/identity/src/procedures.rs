@@ -23,7 +23,7 @@ use retrograph_engine::{QueryError, Refusal, RuntimeError};
 
 use crate::{Authenticator, DirectoryError};
 pub use arguments::Arguments;
-pub use entry::{Call, Entry, Rows};
+pub use entry::{Call, Entry, ForUsers, Rows};
 
 /// The procedure that those may call who can do nothing else before they change their password.
 pub const CHANGE_PASSWORD: &str = "user.changePassword";

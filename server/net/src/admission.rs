@@ -14,16 +14,16 @@ use retrograph_admission::{Admission, Requester, Settings, SlowLog, SlowQuery, T
 use retrograph_bolt::Failure;
 use retrograph_engine::{Listener, Outcome, QueryError, Report, Subject, Tickets};
 use retrograph_errors::ErrorCode;
+use retrograph_extension::{Ending, Host, Statement};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_identity::Decision;
-use retrograph_usage::{Ending, Meter, Statement};
 use tracing::warn;
 
 use crate::identity::Identity;
 use crate::metrics::{End, Tenants};
 
 /// How many slow queries are kept.
-const SLOW_QUERIES_MAX: usize = 1_000;
+pub(crate) const SLOW_QUERIES_MAX: usize = 1_000;
 
 /// What does not wait, if a statement does nothing else.
 const EXPRESS: [&str; 3] = [
@@ -55,30 +55,29 @@ impl Default for TurnOptions {
 #[derive(Debug)]
 pub(crate) struct AdmissionController {
     pub(crate) admission: Arc<Admission>,
-    pub(crate) slow: SlowLog,
+    pub(crate) slow: Arc<SlowLog>,
     /// What is counted of each tenant.
     pub(crate) tenants: Tenants,
-    /// The same for the usage record, if one is kept.
-    pub(crate) meter: Option<Arc<Meter>>,
+    /// The features, which may count statements too.
+    host: Arc<Host>,
     /// How many queries have failed as there was no memory left for them.
     pub(crate) starved: AtomicU64,
 }
 
 impl AdmissionController {
-    pub(crate) fn new(options: &TurnOptions, is_metered: bool) -> Arc<Self> {
+    pub(crate) fn new(admission: Arc<Admission>, slow: Arc<SlowLog>, host: Arc<Host>) -> Arc<Self> {
         Arc::new(Self {
-            admission: Admission::new(&options.admission),
-            slow: SlowLog::new(options.slow_query, SLOW_QUERIES_MAX),
+            admission,
+            slow,
             tenants: Tenants::default(),
-            meter: is_metered.then(Arc::default),
+            host,
             starved: AtomicU64::new(0),
         })
     }
 
     /// Counts a denial for a user who has no right at all on a graph, so that no statement begins.
     pub(crate) fn count_refusal(&self, identity: &Identity, graph: &str, failure: &Failure) {
-        if let (Some(meter), Some(rule), Ok(requester)) = (
-            &self.meter,
+        if let (Some(rule), Ok(requester)) = (
             Decision::missing_grant(&failure.message),
             identity.requester(),
         ) {
@@ -90,7 +89,7 @@ impl AdmissionController {
                 time: None,
                 waited: Duration::ZERO,
             };
-            meter.count(&requester.tenant, &statement);
+            self.host.statement_ended(&requester.tenant, &statement);
         }
     }
 
@@ -135,33 +134,6 @@ impl Tickets for Client {
             || EXPRESS_PREFIXES
                 .iter()
                 .any(|prefix| procedure.starts_with(prefix))
-    }
-}
-
-/// The builds of views. They count against the memory of all queries. They take no turn, because the query that waits for a
-/// build may hold the last one.
-#[derive(Debug)]
-pub(crate) struct Upkeep(pub Arc<Admission>);
-
-impl Tickets for Upkeep {
-    fn ticket(&self) -> Result<Arc<Ticket>, QueryError> {
-        let name = Arc::<str>::from("(views)");
-        let requester = Requester {
-            tenant: Arc::clone(&name),
-            quota: Arc::clone(&name),
-            user: name,
-            tenant_limits: Arc::default(),
-            user_limits: Arc::default(),
-        };
-        Ok(Ticket::new(&self.0, requester))
-    }
-
-    fn runs_at_once(&self, _: &str) -> bool {
-        true
-    }
-
-    fn takes_turns(&self) -> bool {
-        false
     }
 }
 
@@ -211,7 +183,8 @@ impl Client {
             Some(_) => &counts.failed,
         };
         count.fetch_add(1, Ordering::Relaxed);
-        if let Some(meter) = self.controller.meter.as_ref().filter(|_| !is_free(report)) {
+        let host = &self.controller.host;
+        if host.observes_statements() && !is_free(report) {
             let statement = Statement {
                 user: &requester.user,
                 graph: &self.database,
@@ -223,7 +196,7 @@ impl Client {
                     .map(|charge| charge.waited)
                     .unwrap_or_default(),
             };
-            meter.count(&requester.tenant, &statement);
+            host.statement_ended(&requester.tenant, &statement);
         }
         if let Outcome::Failed(error) = report.outcome
             && is_starved(error)

@@ -12,10 +12,12 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use retrograph_errors::chain;
+use retrograph_extension::Host;
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
 use retrograph_raft::{MemberId, Peer, Progress, Stamp, explain};
+use retrograph_runtime::Task;
 use retrograph_server::{Database, Leader};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
@@ -106,17 +108,12 @@ mod topic {
     pub const LEADERSHIP: &str = "leadership";
     /// Statements are to be put into the log of a graph.
     pub const STATE: &str = "state";
-    /// A graph is to be uploaded to a repository.
-    pub const BACKUP: &str = "backup";
-    pub const KEYRING: &str = "keyring";
     /// The member is to go on with its copy of a graph alone.
     pub const RECOVER_GRAPH: &str = "recover-graph";
     /// The copies of a graph are to be compared.
     pub const COMPARE: &str = "compare";
     /// A user is to have a new password, as the owner of a member's data directory wants it.
     pub const RESET_PASSWORD: &str = "reset-password";
-    /// Counts are to be put into the usage record.
-    pub const USAGE: &str = "usage";
     /// What became of a write whose answer was lost.
     pub const OUTCOME: &str = "outcome";
 }
@@ -201,6 +198,10 @@ pub struct Cluster {
     runtime: Handle,
     bolt: OnceLock<(Arc<bolt::Service>, watch::Receiver<bool>)>,
     grpc: OnceLock<(Arc<grpc::Service>, watch::Receiver<bool>)>,
+    /// The features of the server, which answer about their own topics.
+    pub(crate) host: OnceLock<Weak<Host>>,
+    /// Compares the copies of the members.
+    comparison: OnceLock<Task>,
     heard: Mutex<BTreeMap<MemberId, Heard>>,
     /// Those that did not answer the last time, whether or not they ever have.
     silent: Mutex<BTreeSet<MemberId>>,
@@ -239,6 +240,8 @@ impl Cluster {
             runtime,
             bolt: OnceLock::new(),
             grpc: OnceLock::new(),
+            host: OnceLock::new(),
+            comparison: OnceLock::new(),
             heard: Mutex::default(),
             silent: Mutex::default(),
             leaderships: outcomes::Leaderships::default(),
@@ -313,7 +316,12 @@ impl Cluster {
         cluster
             .runtime
             .spawn(clearing::keep_clearing(Arc::downgrade(&cluster)));
-        comparison::start(&cluster.this);
+        match comparison::start(cluster.database.tasks(), &cluster.this) {
+            Ok(task) => drop(cluster.comparison.set(task)),
+            Err(error) => {
+                warn!(%error, "the copies of the members will not be compared, as there is no thread for it")
+            }
+        }
         let listed = Weak::clone(&cluster.this);
         let engine = cluster.database.engine();
         engine.set_servers(Arc::new(move || {

@@ -9,10 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use retrograph_errors::chain;
-use retrograph_graph::background;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, Version};
 use retrograph_graph::{Graph, Stretch, StretchEnd};
 use retrograph_raft::MemberId;
+use retrograph_runtime::{Schedule, Task, Tasks};
 use serde::{Deserialize, Serialize};
 use tracing::{error, info, warn};
 
@@ -25,7 +25,7 @@ const STRETCH_ELEMENTS: u64 = 10_000;
 const PERIOD: Duration = Duration::from_secs(24 * 60 * 60);
 const FIRST: Duration = Duration::from_secs(10 * 60);
 
-/// How often the thread that does so looks whether it is time.
+/// How often a comparison that rests looks whether its member is stopping.
 const LOOK: Duration = Duration::from_secs(1);
 
 /// How much longer it rests than it works.
@@ -235,25 +235,18 @@ fn outliers(
 }
 
 /// Has a cluster compare its copies once a day, while it exists.
-pub(crate) fn start(cluster: &Weak<Cluster>) {
+pub(crate) fn start(tasks: &Tasks, cluster: &Weak<Cluster>) -> std::io::Result<Task> {
     let cluster = Weak::clone(cluster);
-    let run = move || {
-        let mut next = Instant::now() + FIRST;
-        loop {
-            thread::sleep(LOOK);
-            let Some(found) = cluster.upgrade() else {
-                return;
-            };
-            if Instant::now() >= next {
-                next = Instant::now() + PERIOD;
-                // Whoever else holds it does not wait for this thread.
+    tasks.start(
+        Schedule::every("compare", PERIOD).first_after(FIRST),
+        move |_| {
+            if let Some(found) = cluster.upgrade() {
+                // Whoever else holds the cluster does not wait for this task.
                 found.compare_all(&|| Weak::strong_count(&cluster) <= 1);
             }
-        }
-    };
-    if let Err(error) = background::start("retrograph-compare", run) {
-        warn!(%error, "the copies of the members will not be compared, as there is no thread for it");
-    }
+            Ok(())
+        },
+    )
 }
 
 #[cfg(test)]

@@ -37,7 +37,6 @@ mod tcp;
 mod timer;
 pub mod tls;
 pub mod traces;
-mod usage;
 mod workers;
 
 pub use admission::TurnOptions;
@@ -46,4 +45,3 @@ pub use identity::Access;
 pub use open_files::{OpenFiles, allow_most_open_files, allow_open_files};
 pub use retrograph_admission::{Settings as AdmissionSettings, machine_bytes};
 pub use server::{ListenError, Options, Protection, Server, Stop};
-pub use usage::UsageOptions;

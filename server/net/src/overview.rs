@@ -3,12 +3,10 @@
 use std::sync::Arc;
 
 use retrograph_admission::SlowQuery;
-use retrograph_engine::Caller;
 use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
-use retrograph_views::SlowQueries;
 
 use crate::admission::AdmissionController;
 
@@ -45,7 +43,7 @@ pub(crate) fn procedures(turns: &Arc<AdmissionController>) -> Vec<Procedure> {
         needs: Needs::READ,
         body: Arc::new(move |context, _, sink| {
             let caller = context.caller;
-            let records = slow.slow.latest(|query| may_see(caller, query));
+            let records = slow.slow.latest(|query| query.is_shown_to(&caller.user, caller.is_confined));
             records.into_iter().map(row).try_for_each(sink)
         }),
     };
@@ -76,24 +74,6 @@ pub(crate) fn procedures(turns: &Arc<AdmissionController>) -> Vec<Procedure> {
         }),
     };
     vec![slow_queries, load]
-}
-
-/// The slow queries from which materialised views are suggested.
-pub(crate) fn slow_texts(turns: &Arc<AdmissionController>) -> Arc<SlowQueries> {
-    let turns = Arc::clone(turns);
-    Arc::new(move |caller| {
-        let records = turns
-            .slow
-            .latest(|query| may_see(caller, query) && *query.database == *caller.origin.database());
-        records
-            .into_iter()
-            .map(|query| (query.text, query.time.saturating_sub(query.waited)))
-            .collect()
-    })
-}
-
-fn may_see(caller: &Caller, query: &SlowQuery) -> bool {
-    !caller.is_confined || caller.user == query.user_name
 }
 
 fn row(query: SlowQuery) -> Vec<Value> {

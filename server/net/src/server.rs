@@ -6,14 +6,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use retrograph_budgets::Budgets;
-use retrograph_copilot::Copilot;
+use retrograph_admission::{Admission, SlowLog};
+use retrograph_extension::{Environment, Extension, Host, Members, Serving};
 use retrograph_identity::DirectoryError;
-use retrograph_partners::Partners;
-use retrograph_privacy::BasicComposition;
-use retrograph_psi::PlannerSettings;
 use retrograph_server::Database;
-use retrograph_views::Views;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -21,8 +17,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tracing::{error, info, warn};
 
-use crate::admission::Upkeep;
-use crate::admission::{AdmissionController, TurnOptions};
+use crate::admission::{AdmissionController, SLOW_QUERIES_MAX, TurnOptions};
 use crate::client_certificate::ClientCertificates;
 use crate::cluster::{Cluster, troubles};
 use crate::connections::{Connections, Refusal};
@@ -34,7 +29,6 @@ use crate::socket::{Socket, keep_alive};
 use crate::tcp::Tcp;
 use crate::tls::{Certificate, TlsError, TlsFiles};
 use crate::traces::{self, Traces};
-use crate::usage::{UsageOptions, UsageTasks};
 use crate::workers::{STACK_BYTES, Workers};
 use crate::{bolt, grpc, http};
 
@@ -84,12 +78,10 @@ pub struct Options {
     pub workers_max: usize,
     /// When statements run and what they may take.
     pub turns: TurnOptions,
-    /// How the requests of private set intersection are scheduled.
-    pub psi: PlannerSettings,
     /// Whom traces are told; none are kept if absent.
     pub traces: Option<traces::Options>,
-    /// How usage is recorded and receipts are sampled.
-    pub usage: UsageOptions,
+    /// The features.
+    pub extensions: Vec<Arc<dyn Extension>>,
     /// The cluster that it is a member of.
     pub cluster: Option<Arc<Cluster>>,
 }
@@ -110,9 +102,8 @@ impl Options {
             connections_max: 10_000,
             workers_max: 1_000,
             turns: TurnOptions::default(),
-            psi: PlannerSettings::default(),
             traces: None,
-            usage: UsageOptions::default(),
+            extensions: Vec::new(),
             cluster: None,
         }
     }
@@ -217,7 +208,7 @@ pub(crate) struct Shared {
     pub(crate) workers: Arc<Workers>,
     pub(crate) metrics: Metrics,
     pub(crate) turns: Arc<AdmissionController>,
-    pub(crate) partners: Arc<Partners>,
+    pub(crate) host: Arc<Host>,
     pub(crate) traces: Traces,
     pub(crate) cluster: Option<Arc<Cluster>>,
 }
@@ -253,7 +244,6 @@ pub struct Server {
     runtime: Runtime,
     shared: Arc<Shared>,
     certificate: Option<Arc<Certificate>>,
-    usage: UsageOptions,
     connections: Arc<Connections>,
     bolt: Option<(Listener, Arc<bolt::Service>)>,
     http: Vec<(Listener, Arc<http::Service>)>,
@@ -346,30 +336,37 @@ impl Server {
                 })?
             }
         };
-        let copilot = Copilot::attach(&database);
-        let turns = AdmissionController::new(&options.turns, options.usage.is_recorded);
-        retrograph_gds::attach(&database);
-        retrograph_release::attach(
-            &database,
-            match &options.access {
-                Access::Users(authenticator) => Some(authenticator.directory()),
+        let admission = Admission::new(&options.turns.admission);
+        let slow = Arc::new(SlowLog::new(options.turns.slow_query, SLOW_QUERIES_MAX));
+        let environment = Environment {
+            authenticator: match &options.access {
+                Access::Users(authenticator) => Some(Arc::clone(authenticator)),
                 Access::Open { .. } => None,
             },
-        );
-        let views = Views::attach(&database, Some(overview::slow_texts(&turns)));
-        views.count_memory_with(Arc::new(Upkeep(Arc::clone(&turns.admission))));
+            server: Some(Serving {
+                admission: Arc::clone(&admission),
+                slow_queries: Arc::clone(&slow),
+                certificate_end: certificate
+                    .clone()
+                    .map(|it| Arc::new(move || it.ends()) as _),
+                members: options.cluster.as_ref().map(|cluster| Members {
+                    own_id: cluster.member().0,
+                    link: Arc::<Cluster>::downgrade(cluster),
+                }),
+            }),
+        };
+        let host = Host::load(&database, environment, &options.extensions);
+        let host = Arc::new(host.map_err(ListenError::Runtime)?);
+        if let Some(cluster) = &options.cluster {
+            cluster.host.get_or_init(|| Arc::downgrade(&host));
+        }
         let shared = Arc::new(Shared {
             database,
             access: options.access,
             workers: Workers::new(options.workers_max),
-            metrics: Metrics::new(
-                Budgets::new(BasicComposition),
-                copilot,
-                views,
-                options.usage.sample_ratio,
-            ),
-            turns,
-            partners: Partners::new(options.psi.clone(), certificate.is_some()),
+            metrics: Metrics::new(),
+            turns: AdmissionController::new(admission, slow, Arc::clone(&host)),
+            host,
             traces,
             cluster: options.cluster,
         });
@@ -379,21 +376,6 @@ impl Server {
         }
         for procedure in shared.cluster.iter().flat_map(members::procedures) {
             shared.database.engine().register_procedure(procedure);
-        }
-        if let Access::Users(authenticator) = &shared.access {
-            let engine = shared.database.engine();
-            for entry in [
-                retrograph_approvals::entries(),
-                retrograph_access::entries(),
-                retrograph_insights::entries(),
-            ]
-            .into_iter()
-            .flatten()
-            {
-                engine.register_procedure(entry.procedure(authenticator));
-            }
-            shared.metrics.budgets.register(engine, authenticator);
-            shared.partners.register(engine, authenticator);
         }
         let bolt = match options.bolt {
             None => None,
@@ -453,7 +435,6 @@ impl Server {
             runtime,
             shared,
             certificate,
-            usage: options.usage,
             connections,
             bolt,
             http,
@@ -508,16 +489,12 @@ impl Server {
             runtime,
             shared,
             certificate,
-            usage,
             connections,
             bolt,
             http,
             grpc,
             stop,
         } = self;
-        let usage = UsageTasks::start(&shared, usage, certificate.clone()).inspect_err(
-            |error| error!(%error, "usage is not recorded, as there is no thread for it"),
-        );
         let stopped = || stop.subscribe();
         let told = grpc.as_ref().map(|(_, service)| Arc::clone(service));
         // Connections that use the API are limited by `connections` too, so some always remain for probes.
@@ -584,15 +561,13 @@ impl Server {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         });
-        if let Ok(usage) = usage {
-            usage.stop(&shared);
-        }
         // The connection to the collector lives on the runtime.
         shared.traces.stop();
         runtime.shutdown_timeout(STOP_TIME);
         if let (Access::Users(authenticator), true) = (&shared.access, shared.database.leads()) {
             report(authenticator.record_failures());
         }
+        shared.host.stop();
     }
 }
 

@@ -12,6 +12,7 @@ use std::time::Instant;
 use parking_lot::{Mutex, MutexGuard};
 use retrograph_engine::CancelToken;
 use retrograph_errors::chain;
+use retrograph_extension::Members;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::background;
 use retrograph_graph::ids::{SystemTime, Version};
@@ -30,7 +31,7 @@ use crate::index::{Backup, Snapshot};
 use crate::job::{Job, POLL};
 use crate::key::RepositoryKey;
 use crate::name;
-use crate::remote::{AskMember, Upload};
+use crate::remote::Upload;
 use crate::repository::Repository;
 use crate::service::ARCHIVE_PATIENCE;
 use crate::service::Status;
@@ -104,7 +105,7 @@ pub struct Backups {
     pub(crate) this: Weak<Self>,
     pub(crate) database: Arc<Database>,
     pub(crate) options: Options,
-    pub(crate) ask_member: Option<AskMember>,
+    pub(crate) members: Option<Members>,
     pub(crate) uploads: Mutex<HashMap<String, Upload>>,
     pub(crate) status: OnceLock<Arc<Status>>,
     pub(crate) successes: Successes,
@@ -115,13 +116,13 @@ pub struct Backups {
 }
 
 impl Backups {
-    /// Lets the procedures of a database use repositories for as long as the result lives. In a cluster, `ask_member` reaches the
+    /// Lets the procedures of a database use repositories for as long as the result lives. In a cluster, `members` reaches the
     /// members that hold the graphs which this one does not.
     #[must_use]
     pub fn attach(
         database: Arc<Database>,
         options: Options,
-        ask_member: Option<AskMember>,
+        members: Option<Members>,
     ) -> Arc<Self> {
         if !database.is_read_only() {
             // A killed process may have left some. If they cannot be removed, they only take room.
@@ -134,7 +135,7 @@ impl Backups {
                 successes: Successes::of(&database),
                 database,
                 options,
-                ask_member,
+                members,
                 uploads: Mutex::default(),
                 status: OnceLock::new(),
                 jobs: Mutex::default(),
@@ -446,10 +447,6 @@ impl Repositories for Backups {
         Ok(outcome
             .recv_timeout(HOLDS_PATIENCE)
             .map_err(|_| "the repository does not answer")??)
-    }
-
-    fn answer(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError> {
-        self.answer_member(question)
     }
 
     fn jobs(&self) -> Vec<BackupJob> {

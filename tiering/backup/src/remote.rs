@@ -26,8 +26,11 @@ use crate::service::Status;
 /// An upload that nobody has asked about for so long is cancelled when the next question comes.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 
-/// Sends a question to [`Repositories::answer`](retrograph_server::Repositories::answer) on the member with that number.
-pub type AskMember = Box<dyn Fn(u64, Vec<u8>) -> Result<Vec<u8>, String> + Send + Sync>;
+/// The topic of the questions that [`Backups::answer_member`] answers.
+pub(crate) const TOPIC: &str = "backup";
+
+/// How long another member may take over an answer.
+const ANSWER_TIME: Duration = Duration::from_secs(30);
 
 #[derive(Serialize, Deserialize)]
 struct Question {
@@ -96,13 +99,13 @@ impl Backups {
         question: &Question,
         job: &Job,
     ) -> Result<Result<Snapshot, String>> {
-        let Some(ask) = &self.ask_member else {
+        let Some(members) = &self.members else {
             return Ok(Err("it can only be asked by a running member".to_owned()));
         };
         let (mut done, mut total) = (0, 0);
         loop {
             job.check()?;
-            let answer = ask(member, to_json(question));
+            let answer = members.ask(member, TOPIC, to_json(question), ANSWER_TIME);
             let answer: Answer = match answer
                 .and_then(|answer| serde_json::from_slice(&answer).map_err(|error| chain(&error)))
             {
@@ -141,9 +144,9 @@ impl Backups {
             .unwrap_or_default()
         {
             match self
-                .ask_member
+                .members
                 .as_ref()
-                .map(|ask| ask(member.0, question.clone()))
+                .map(|members| members.ask(member.0, TOPIC, question.clone(), ANSWER_TIME))
             {
                 Some(Ok(answer)) if answer == to_json(&true) => return Ok(()),
                 Some(Err(reason)) => failure = format!("member {member}: {reason}"),

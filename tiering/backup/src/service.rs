@@ -1,15 +1,14 @@
-//! The two threads that keep the configured repository current. One archives the log, and the other makes and prunes backups.
+//! The two tasks that keep the configured repository current. One archives the log, and the other makes and prunes backups.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use parking_lot::{Condvar, Mutex};
 use retrograph_engine::CancelToken;
 use retrograph_errors::chain;
-use retrograph_graph::background;
+use retrograph_runtime::{Backoff, Round, Task, Waker};
 use retrograph_server::BackupStatistics;
 use tracing::{error, info, warn};
 
@@ -33,8 +32,13 @@ const ROUND_PAUSE: Duration = Duration::from_millis(100);
 const TICK: Duration = Duration::from_millis(250);
 /// How often it looks for the backups of others.
 const REFRESH_PERIOD: Duration = Duration::from_secs(60);
-/// The longest pause after a failed backup. Pauses begin at a second and double.
-const RETRY_PAUSE_MAX: Duration = Duration::from_secs(300);
+/// The pauses after failed backups.
+const RETRY: Backoff = Backoff {
+    first: Duration::from_secs(1),
+    max: Duration::from_secs(300),
+};
+/// How long a stop waits for a repository that is silent.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
 /// How long the chunks that no backup names are kept, for a backup that is being made.
 const PRUNE_GRACE: Duration = Duration::from_secs(24 * 3_600);
 
@@ -70,13 +74,15 @@ struct State {
     failures: u64,
 }
 
-/// What the threads share with each other and with the database.
+/// What the tasks share with each other and with the database.
 pub(crate) struct Status {
     pub(crate) schedule: Schedule,
     /// When the database was made, from when on it has lacked a backup.
     created: Time,
     state: Mutex<State>,
+    /// Tells that a round of the archiver has ended.
     changed: Condvar,
+    archiver: Waker,
     cancel: CancelToken,
 }
 
@@ -100,7 +106,7 @@ impl Status {
         let mut state = self.state.lock();
         state.rounds_asked += 1;
         let asked = state.rounds_asked;
-        self.changed.notify_all();
+        self.archiver.wake();
         !self
             .changed
             .wait_while_until(&mut state, |state| state.rounds_ended < asked, deadline)
@@ -134,14 +140,15 @@ impl Status {
     }
 }
 
-/// The threads. Dropping the service cancels a backup that runs, and archives the rest of the log.
+/// The tasks. Dropping the service cancels a backup that runs, and archives the rest of the log.
 pub struct Service {
     status: Arc<Status>,
-    threads: Vec<JoinHandle<()>>,
+    archiver: Option<Task>,
+    scheduler: Task,
 }
 
 impl Service {
-    /// Starts the threads. They wait for a repository that cannot be reached.
+    /// Starts the tasks. They wait for a repository that cannot be reached.
     ///
     /// # Errors
     /// The system starts no thread.
@@ -164,31 +171,20 @@ impl Service {
                 ..State::default()
             }),
             changed: Condvar::new(),
+            archiver: Waker::default(),
             cancel: CancelToken::new(),
         };
-        let mut service = Self {
-            status: Arc::new(status),
-            threads: Vec::new(),
-        };
-        backups.status.get_or_init(|| Arc::clone(&service.status));
-        if let Some(interval) = service.status.schedule.archive_interval {
-            backups
-                .database
-                .hold_logs(service.status.schedule.log_bytes_max);
-            let (backups, status) = (Arc::clone(backups), Arc::clone(&service.status));
-            service
-                .threads
-                .push(background::start("retrograph-archive", move || {
-                    archive(&backups, &status, interval)
-                })?);
-        }
-        let (backups, status) = (Arc::clone(backups), Arc::clone(&service.status));
-        service
-            .threads
-            .push(background::start("retrograph-schedule", move || {
-                keep_schedule(&backups, &status)
-            })?);
-        Ok(service)
+        let status = Arc::new(status);
+        backups.status.get_or_init(|| Arc::clone(&status));
+        let archiver = status.schedule.archive_interval.map(|interval| {
+            backups.database.hold_logs(status.schedule.log_bytes_max);
+            start_archiver(backups, &status, interval)
+        });
+        Ok(Self {
+            archiver: archiver.transpose()?,
+            scheduler: start_scheduler(backups, &status)?,
+            status,
+        })
     }
 }
 
@@ -196,40 +192,42 @@ impl Drop for Service {
     fn drop(&mut self) {
         self.status.state.lock().is_stopping = true;
         self.status.cancel.cancel();
-        self.status.changed.notify_all();
-        if !background::join_or_leave(self.threads.drain(..))
-            && self.status.schedule.archive_interval.is_some()
+        if self
+            .archiver
+            .as_mut()
+            .is_some_and(|archiver| !archiver.stop())
         {
             let archived = name::shown(self.status.state.lock().archived);
             warn!(
                 "the repository does not answer; the commits since {archived} stay in the log, and are archived after the next start"
             );
         }
+        self.scheduler.stop();
     }
 }
 
-/// The repository of a thread. It is opened again after a failure, which reads new credentials.
-struct Connection<'a> {
-    backups: &'a Backups,
-    status: &'a Status,
+/// The repository of a task. It is opened again after a failure, which reads new credentials.
+struct Connection {
+    backups: Arc<Backups>,
+    status: Arc<Status>,
     repository: Option<Repository>,
-    /// What the thread does, as the log says it.
+    /// What the task does, as the log says it.
     work: &'static str,
     /// The same as the kind of a job.
     kind: &'static str,
     has_failed: bool,
 }
 
-impl<'a> Connection<'a> {
-    const fn new(
-        backups: &'a Backups,
-        status: &'a Status,
+impl Connection {
+    fn new(
+        backups: &Arc<Backups>,
+        status: &Arc<Status>,
         kind: &'static str,
         work: &'static str,
     ) -> Self {
         Self {
-            backups,
-            status,
+            backups: Arc::clone(backups),
+            status: Arc::clone(status),
             repository: None,
             work,
             kind,
@@ -238,84 +236,96 @@ impl<'a> Connection<'a> {
     }
 
     /// Does work on the repository. Failures are counted, and the log tells when they begin and end.
-    fn attempt<T>(&mut self, work: impl FnOnce(&Repository) -> Result<T>) -> Option<T> {
+    fn attempt<T>(&mut self, work: impl FnOnce(&Repository) -> Result<T>) -> Result<T, String> {
         let opened = self
             .repository
             .take()
             .map_or_else(|| self.backups.open_to_write(&self.status.schedule.url), Ok);
-        match opened.and_then(|repository| work(self.repository.insert(repository))) {
+        let cause = match opened.and_then(|repository| work(self.repository.insert(repository))) {
             Ok(value) => {
                 if std::mem::take(&mut self.has_failed) {
                     info!("{} works again", self.work);
                 }
-                return Some(value);
+                return Ok(value);
             }
-            Err(BackupError::Cancelled) => {}
-            Err(cause) => {
-                self.repository = None;
-                self.status.state.lock().failures += 1;
-                self.backups
-                    .list_failure(self.kind, &self.status.schedule.url, chain(&cause));
-                if !std::mem::replace(&mut self.has_failed, true) {
-                    error!(
-                        cause = chain(&cause),
-                        "{} has failed, and is tried again", self.work
-                    );
-                }
-            }
+            Err(error @ BackupError::Cancelled) => return Err(chain(&error)),
+            Err(error) => chain(&error),
+        };
+        self.repository = None;
+        self.status.state.lock().failures += 1;
+        self.backups
+            .list_failure(self.kind, &self.status.schedule.url, cause.clone());
+        if !std::mem::replace(&mut self.has_failed, true) {
+            error!(cause, "{} has failed, and is tried again", self.work);
         }
-        None
+        Err(cause)
     }
 }
 
-fn archive(backups: &Backups, status: &Status, interval: Duration) {
-    let (mut archiver, mut connection) = (
-        Archiver::default(),
-        Connection::new(backups, status, "archive", "archiving the log"),
+fn start_archiver(
+    backups: &Arc<Backups>,
+    status: &Arc<Status>,
+    interval: Duration,
+) -> io::Result<Task> {
+    let schedule = retrograph_runtime::Schedule::every("archive", interval)
+        .first_after(Duration::ZERO)
+        .at_fixed_rate()
+        .with_last_round()
+        .left_after(STOP_PATIENCE);
+    let mut archiver = Archiver::default();
+    let mut connection = Connection::new(backups, status, "archive", "archiving the log");
+    let work = move |round: &Round<'_>| archive(&mut connection, &mut archiver, round.is_last);
+    backups
+        .database
+        .tasks()
+        .start_with(&status.archiver, schedule, work)
+}
+
+/// One round of the archiver, which goes on until it has archived all that there is, or fails.
+fn archive(
+    connection: &mut Connection,
+    archiver: &mut Archiver,
+    is_last: bool,
+) -> Result<(), String> {
+    let (backups, status) = (
+        Arc::clone(&connection.backups),
+        Arc::clone(&connection.status),
     );
     loop {
-        let (asked, is_last) = {
+        let asked = {
             let state = status.state.lock();
-            if state.is_stopping || state.rounds_asked > state.rounds_ended {
+            if is_last || state.rounds_asked > state.rounds_ended {
                 archiver.force_heartbeat();
             }
-            (state.rounds_asked, state.is_stopping)
+            state.rounds_asked
         };
-        let (begun, next) = (name::now(), Instant::now() + interval);
+        let begun = name::now();
         // A member that has just joined does not know yet which database it is.
         let is_known = backups.database.system_graph().identity().is_some();
-        let is_complete = is_known
-            .then(|| connection.attempt(|repository| archiver.round(&backups.database, repository)))
-            .flatten();
+        let outcome = is_known.then(|| {
+            connection.attempt(|repository| archiver.round(&backups.database, repository))
+        });
         let mut state = status.state.lock();
         (state.runs, state.gaps) = (archiver.runs.clone(), archiver.gaps);
-        match is_complete {
-            Some(false) => continue,
-            Some(true) => state.archived = begun,
-            None => {}
+        match outcome {
+            Some(Ok(false)) => continue,
+            Some(Ok(true)) => state.archived = begun,
+            _ => {}
         }
         state.rounds_ended = asked;
         status.changed.notify_all();
-        let (archived, is_urgent) = (state.archived, is_last || is_complete.is_none());
-        MutexGuard::unlocked(&mut state, || {
-            backups.successes.update(&status.schedule.url, |it| {
-                if is_urgent
-                    || it
-                        .archived
-                        .is_none_or(|noted| archived - noted > NOTING_PERIOD)
-                {
-                    it.archived = Some(archived);
-                }
-            })
+        let (archived, is_urgent) = (state.archived, is_last || outcome != Some(Ok(true)));
+        drop(state);
+        backups.successes.update(&status.schedule.url, |it| {
+            if is_urgent
+                || it
+                    .archived
+                    .is_none_or(|noted| archived - noted > NOTING_PERIOD)
+            {
+                it.archived = Some(archived);
+            }
         });
-        if is_last {
-            return;
-        }
-        status.changed.wait_while_until(
-            &mut state,
-            |state| !state.is_stopping && state.rounds_asked == asked,
-            next,
-        );
+        return outcome.transpose().map(drop);
     }
 }
 
@@ -326,43 +336,33 @@ enum Due {
     Groups(HashSet<u64>),
 }
 
-struct Scheduler<'a> {
-    backups: &'a Backups,
-    status: &'a Status,
+struct Scheduler {
+    backups: Arc<Backups>,
+    status: Arc<Status>,
     catalog: Catalog,
     refreshed: Option<Instant>,
 }
 
-fn keep_schedule(backups: &Backups, status: &Status) {
+fn start_scheduler(backups: &Arc<Backups>, status: &Arc<Status>) -> io::Result<Task> {
+    let schedule = retrograph_runtime::Schedule::every("backup", TICK)
+        .retried(RETRY)
+        .left_after(STOP_PATIENCE);
     let mut scheduler = Scheduler {
-        backups,
-        status,
+        backups: Arc::clone(backups),
+        status: Arc::clone(status),
         catalog: Catalog::default(),
         refreshed: None,
     };
-    let (mut connection, mut pause) = (
-        Connection::new(backups, status, "backup", "the scheduled backup"),
-        TICK,
-    );
-    loop {
-        let mut state = status.state.lock();
-        status
-            .changed
-            .wait_while_for(&mut state, |state| !state.is_stopping, pause);
-        if state.is_stopping {
-            return;
+    let mut connection = Connection::new(backups, status, "backup", "the scheduled backup");
+    backups.database.tasks().start(schedule, move |_| {
+        match scheduler.backups.database.system_graph().identity() {
+            Some(_) => connection.attempt(|repository| scheduler.step(repository)),
+            None => Ok(()),
         }
-        drop(state);
-        if backups.database.system_graph().identity().is_some() {
-            pause = match connection.attempt(|repository| scheduler.step(repository)) {
-                Some(()) => TICK,
-                None => (pause * 2).clamp(Duration::from_secs(1), RETRY_PAUSE_MAX),
-            };
-        }
-    }
+    })
 }
 
-impl Scheduler<'_> {
+impl Scheduler {
     fn step(&mut self, repository: &Repository) -> Result<()> {
         // Another member may have made the backup that seems due.
         if self.due().is_some()
@@ -372,9 +372,8 @@ impl Scheduler<'_> {
         {
             self.refresh(repository)?;
         }
-        let Status {
-            schedule, cancel, ..
-        } = self.status;
+        let status = Arc::clone(&self.status);
+        let (schedule, cancel) = (&status.schedule, &status.cancel);
         match self.due() {
             None => return Ok(()),
             Some(Due::Groups(groups)) => {

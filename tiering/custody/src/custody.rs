@@ -1,46 +1,52 @@
-//! What the procedures and the service share.
+//! What the procedures and the task share.
 
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use retrograph_engine::QueryError;
+use retrograph_extension::{Extension, Members, Registry};
 use retrograph_graph::CommitInfo;
-use retrograph_identity::Entry;
 use retrograph_objects::Objects;
 use retrograph_server::Database;
 
 use crate::procedure::refused;
-use crate::{erasure, escrow, holds, keyring, texts};
-
-/// Passes a question to the same implementation on another member, and returns its answer.
-pub type AskMember = Box<dyn Fn(u64, Vec<u8>) -> Result<Vec<u8>, String> + Send + Sync>;
+use crate::{erasure, escrow, holds, keyring, texts, upkeep};
 
 /// Opens the object store at a URL for writing.
-pub type OpenStore = Box<dyn Fn(&str) -> Result<Objects, String> + Send + Sync>;
+pub type OpenStore = Arc<dyn Fn(&str) -> Result<Objects, String> + Send + Sync>;
 
 /// Holds, erasures and the keyring of one database on one member.
 pub struct Custody {
     database: Weak<Database>,
     pub(crate) open_store: OpenStore,
-    /// In a cluster, the id of this member and how it reaches the others.
-    pub(crate) member: Option<(u64, AskMember)>,
+    /// The cluster, if there is one.
+    pub(crate) members: Option<Members>,
     /// Held while holds or erasures change, because a hold is written to two logs.
     pub(crate) changing: Mutex<()>,
     /// Held while the backup of the keyring is written, so that an older one is never written after a newer one.
     pub(crate) backing_up: Mutex<keyring::Probes>,
 }
 
+/// Legal holds, erasure, the backup of the keyring, and escrow.
+pub struct Feature {
+    /// Reaches the backup of the keyring.
+    pub open_store: OpenStore,
+}
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        let custody = Custody::attach(registry, Arc::clone(&self.open_store));
+        upkeep::start(registry, custody)
+    }
+}
+
 impl Custody {
-    /// Registers the procedures that need no users.
-    pub fn attach(
-        database: &Arc<Database>,
-        open_store: OpenStore,
-        member: Option<(u64, AskMember)>,
-    ) -> Arc<Self> {
+    /// Registers the procedures, and the answers to other members.
+    pub fn attach(registry: &mut Registry<'_>, open_store: OpenStore) -> Arc<Self> {
         let custody = Arc::new(Self {
-            database: Arc::downgrade(database),
+            database: Arc::downgrade(registry.database()),
             open_store,
-            member,
+            members: registry.members(),
             changing: Mutex::default(),
             backing_up: Mutex::default(),
         });
@@ -51,21 +57,15 @@ impl Custody {
             texts::procedures(),
         ];
         for procedure in declared.into_iter().flatten() {
-            database.engine().register_procedure(procedure.of(&custody));
+            procedure.register(registry, &custody);
         }
+        registry.procedures_for_users([holds::release_entry(&custody)]);
+        registry.procedures_for_users(escrow::entries());
         let answering = Arc::clone(&custody);
-        database.answer_about_keyring_by(Box::new(move |member, question| {
+        registry.answer(keyring::TOPIC, move |member, question| {
             keyring::answer(&answering, member, question)
-        }));
+        });
         custody
-    }
-
-    /// The procedures that need users who log in.
-    #[must_use]
-    pub fn entries(self: &Arc<Self>) -> Vec<Entry> {
-        std::iter::once(holds::release_entry(self))
-            .chain(escrow::entries())
-            .collect()
     }
 
     pub(crate) fn database(&self) -> Result<Arc<Database>, QueryError> {
@@ -76,7 +76,7 @@ impl Custody {
 
     /// The id of this member. A database that belongs to no cluster is member 1, as it is after founding one.
     pub(crate) fn member_id(&self) -> u64 {
-        self.member.as_ref().map_or(1, |(id, _)| *id)
+        self.members.as_ref().map_or(1, |members| members.own_id)
     }
 
     /// Does what is due: completes holds, carries out erasures that had to wait, lets query texts expire, and finds out

@@ -3,10 +3,11 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use retrograph_engine::functions::{CallContext, Procedure};
+use retrograph_engine::functions::CallContext;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
+use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::CommitInfo;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
@@ -131,32 +132,19 @@ pub(crate) struct Declared {
 }
 
 impl Declared {
-    pub fn of(self, custody: &Arc<Custody>) -> Procedure {
-        let named = |fields: Vec<(&str, Type)>| {
-            fields
-                .into_iter()
-                .map(|(name, ty)| (name.to_owned(), ty))
-                .collect()
-        };
-        let (custody, name, body) = (Arc::clone(custody), self.name, self.body);
-        Procedure {
-            name: name.to_owned(),
-            description: self.description.to_owned(),
-            parameters: named(self.parameters),
-            required: self.required,
-            results: named(self.results),
-            needs: self.needs,
-            body: Arc::new(move |context, values, sink| {
-                let (database, arguments) = (custody.database()?, Arguments::new(name, values));
-                let call = Call {
-                    custody: &custody,
-                    database: &database,
-                    context,
-                    arguments,
-                };
-                body(&call)?.into_iter().try_for_each(sink)
-            }),
-        }
+    pub fn register(self, registry: &Registry<'_>, custody: &Arc<Custody>) {
+        let signature = Signature::new(self.needs, self.name, self.description)
+            .takes_all(&self.parameters, self.required)
+            .gives_all(&self.results);
+        let (custody, body) = (Arc::clone(custody), self.body);
+        registry.procedure(signature, UnderPolicy::Checked, move |call| {
+            body(&Call {
+                custody: &custody,
+                database: call.database,
+                context: call.context,
+                arguments: call.arguments,
+            })
+        });
     }
 }
 

@@ -330,7 +330,6 @@ fn the_salt_of_an_import_is_gone_after_an_erasure_in_the_family_only() {
 #[test]
 fn no_materialised_view_keeps_a_personal_value() {
     let site = Site::new();
-    retrograph_views::Views::attach(&site.database, None);
     site.owner("g", DECLARE);
     let (emails, counts) = (
         "MATCH (p:Person) RETURN p.email",

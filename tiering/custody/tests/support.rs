@@ -8,11 +8,12 @@ use std::time::Duration;
 use retrograph_backup::{
     Access, Backups, Credentials, Job, Options, Point, Repository, RepositoryKey,
 };
-use retrograph_cold::tier::{CacheSettings, ColdStore, Mover, Tiering};
+use retrograph_cold::tier::{CacheSettings, ColdStore, Mover};
 use retrograph_custody::Custody;
 use retrograph_engine::{Collected, Origin, Output, Parameters, RunOptions};
 use retrograph_errors::chain;
 use retrograph_escrow::{Envelope, PrivateKey};
+use retrograph_extension::{Environment, Extension, Registry};
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::kv::Family;
@@ -20,7 +21,7 @@ use retrograph_graph::value::Value;
 use retrograph_identity::{Authenticator, Directory, UserAuthorizer};
 use retrograph_keyring::Keyring;
 use retrograph_objects::Objects;
-use retrograph_server::{COLD_FOLDER, Database, OpenOptions, Receipt, Scope, restore_keyring};
+use retrograph_server::{Database, OpenOptions, Receipt, Scope, restore_keyring};
 use tempfile::TempDir;
 
 /// The endpoints and credentials of the object stores that tests have started.
@@ -112,9 +113,6 @@ impl Site {
 
     fn open(data: &Path, outside: Arc<Outside>) -> Self {
         let database = Database::open(data, OpenOptions::creating()).unwrap();
-        let cold = ColdStore::new(Credentials::default(), CacheSettings::default())
-            .with_copies(data.join(COLD_FOLDER));
-        Tiering::attach(&database, cold, Duration::ZERO);
         let open_store = |url: &str| {
             Objects::open(
                 url,
@@ -123,19 +121,30 @@ impl Site {
             )
             .map_err(|error| chain(&error))
         };
-        let custody = Custody::attach(&database, Box::new(open_store), None);
         let directory = Arc::new(Directory::open(Arc::clone(&database)).unwrap());
         let authenticator = Arc::new(Authenticator::new(directory).unwrap());
-        let entries = custody
-            .entries()
-            .into_iter()
-            .chain(retrograph_approvals::entries());
-        for procedure in retrograph_identity::procedures(&authenticator)
-            .into_iter()
-            .chain(entries.map(|it| it.procedure(&authenticator)))
-        {
+        for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
+        let environment = Environment {
+            authenticator: Some(Arc::clone(&authenticator)),
+            server: None,
+        };
+        let mut registry = Registry::new(&database, environment);
+        let cold = retrograph_cold::tier::Feature {
+            credentials: Credentials::default(),
+            credentials_file: None,
+            cache: CacheSettings::default(),
+            delete_after: Duration::ZERO,
+            interval: Duration::MAX,
+        };
+        cold.register(&mut registry).unwrap();
+        retrograph_approvals::Feature
+            .register(&mut registry)
+            .unwrap();
+        retrograph_views::Feature.register(&mut registry).unwrap();
+        let custody = Custody::attach(&mut registry, Arc::new(open_store));
+        drop(registry);
         let access = Access {
             key_file: Some(outside.folder.path().join("backup.key")),
             ..Access::default()

@@ -11,6 +11,7 @@ use object_store::path::Path;
 use object_store::{
     Error, GetOptions, GetResult, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode,
 };
+use retrograph_runtime::Backoff;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::connect::connect;
@@ -22,12 +23,12 @@ const OBJECT_BYTES_MAX: u64 = 1 << 30;
 /// The objects of a listing that one request asks for.
 const PAGE_OBJECTS: usize = 5_000;
 /// The pauses before a failed request is repeated.
-const PAUSES: [Duration; 4] = [
-    Duration::from_millis(100),
-    Duration::from_millis(300),
-    Duration::from_secs(1),
-    Duration::from_secs(3),
-];
+const PAUSES: Backoff = Backoff {
+    first: Duration::from_millis(300),
+    max: Duration::from_secs(3),
+};
+/// How often a request is repeated.
+const REPEATS: u32 = 4;
 /// An attempt fails if the store is silent for so long.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 /// The progress of an upload cannot be seen, so an upload gets the time that it takes at so many bytes a second.
@@ -363,7 +364,10 @@ impl Objects {
         name: &str,
         send: impl AsyncFn() -> Result<T, Error>,
     ) -> Result<T, ObjectError> {
-        let (begun, mut pauses) = (Instant::now(), PAUSES.into_iter());
+        let (begun, mut pauses) = (
+            Instant::now(),
+            (1..=REPEATS).map(|failures| PAUSES.pause(failures)),
+        );
         loop {
             let error = match self.runtime.block_on(send()) {
                 Ok(answer) => return Ok(answer),

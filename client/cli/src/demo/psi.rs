@@ -43,6 +43,10 @@ const RUNS: [(&str, bool); 3] = [
 pub fn intersect(database: &Database, number: usize) -> Result<(), Failure> {
     let (sandbox, password) = (copy_of_people(database)?, new_password());
     let mut options = Options::new(sandbox.access());
+    options.extensions = vec![
+        Arc::new(retrograph_approvals::Feature),
+        Arc::new(retrograph_partners::Feature::default()),
+    ];
     options.grpc = Some(grpc::Options::new(SocketAddr::from((
         Ipv4Addr::LOCALHOST,
         0,

@@ -3,19 +3,18 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use retrograph_budgets::Budgets;
 use retrograph_cypher::Detail;
 use retrograph_cypher::ast::{AdministrationCommand, NameOrParameter, PolicyChange, StatementBody};
 use retrograph_cypher::ast::{ExpressionKind, Literal};
 use retrograph_cypher::split_statements;
 use retrograph_engine::{Collected, Origin, Parameters, QueryError, RunOptions, SpendSlot};
+use retrograph_extension::{Environment, Host};
 use retrograph_graph::Graph;
 use retrograph_identity::{
     Authenticator, Directory, DirectoryError, EVERY_GRAPH, Existing, UserAuthorizer, procedures,
 };
 use retrograph_net::Access;
 use retrograph_policy::Policy;
-use retrograph_privacy::BasicComposition;
 use retrograph_server::{Database, DatabaseError, OpenOptions};
 use tempfile::TempDir;
 
@@ -86,7 +85,17 @@ impl Sandbox {
         for procedure in procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
-        Budgets::new(BasicComposition).register(database.engine(), &authenticator);
+        // The features that reach object stores are left out, so that no case can write to the stores of the original.
+        let environment = Environment {
+            authenticator: Some(Arc::clone(&authenticator)),
+            server: None,
+        };
+        Host::load(
+            &database,
+            environment,
+            &[Arc::new(retrograph_budgets::Feature)],
+        )
+        .map_err(|error| Failure::new(chain(&error)))?;
         Ok(Self {
             graph: database.graph(name)?,
             name: database.graph_name(name),

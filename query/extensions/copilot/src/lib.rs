@@ -5,7 +5,7 @@
 //! CALL copilot.ask('Who directed the enemy below?') YIELD answerable, reason, query, rows, citations;
 //! ```
 //!
-//! No language model is involved. [`Copilot::attach`] gives a database the procedures `copilot.*`. A question goes through
+//! No language model is involved. [`Feature`] gives a database the procedures `copilot.*`. A question goes through
 //! three steps, each of which can end in "cannot answer": its names are looked up in full-text indexes, its other words are
 //! compared with the declared wordings, and the declared query runs with the caller's rights and a receipt.
 
@@ -18,6 +18,7 @@ mod definition;
 mod evidence;
 mod known;
 mod matcher;
+mod metrics;
 mod names;
 mod paraphrase;
 mod procedures;
@@ -29,9 +30,19 @@ use std::sync::Arc;
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::chain;
-use retrograph_server::Database;
+use retrograph_extension::{Extension, Registry};
 
-pub use statistics::{SECONDS_BOUNDS, Statistics};
+pub use statistics::Statistics;
+
+/// Questions and citations.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        Copilot::attach(registry);
+        Ok(())
+    }
+}
 
 /// The questions of one database on one member.
 #[derive(Default)]
@@ -41,10 +52,12 @@ pub struct Copilot {
 }
 
 impl Copilot {
-    /// Registers the procedures.
-    pub fn attach(database: &Arc<Database>) -> Arc<Self> {
+    /// Registers the procedures and the metrics.
+    pub fn attach(registry: &mut Registry<'_>) -> Arc<Self> {
         let copilot = Arc::new(Self::default());
-        procedures::register(&copilot, database);
+        procedures::register(&copilot, registry);
+        let counted = Arc::clone(&copilot);
+        registry.metrics(move |_, out| metrics::write(out, &counted.statistics()));
         copilot
     }
 

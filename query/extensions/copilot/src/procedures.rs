@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use retrograph_engine::functions::Procedure;
 use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
 use retrograph_engine::{
     Effect, Needs, Parameters, QueryError, Repeats, RequiredPrivileges, Right,
 };
+use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::Among;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Arguments, Rows};
-use retrograph_server::{Database, Record};
+use retrograph_server::Record;
 
 use crate::asker::Asker;
 use crate::check::Status;
@@ -22,39 +22,23 @@ use crate::{Copilot, ask, catalog, check, citation, refused};
 
 type Body = fn(&Copilot, &Asker<'_, '_>, &Arguments<'_>) -> Result<Rows, QueryError>;
 
-pub(crate) fn register(copilot: &Arc<Copilot>, database: &Arc<Database>) {
-    let add = |name: &'static str,
+pub(crate) fn register(copilot: &Arc<Copilot>, registry: &Registry<'_>) {
+    let add = |name,
                needs,
-               description: &str,
+               description,
                parameters: &[(&str, Type)],
                results: &[(&str, Type)],
                body: Body| {
-        let owned = |fields: &[(&str, Type)]| {
-            fields
-                .iter()
-                .map(|(name, ty)| ((*name).to_owned(), ty.clone()))
-                .collect()
-        };
-        let (copilot, weak) = (Arc::clone(copilot), Arc::downgrade(database));
-        database.engine().register_procedure(Procedure {
-            name: name.to_owned(),
-            description: description.to_owned(),
-            parameters: owned(parameters),
-            required: parameters.len(),
-            results: owned(results),
-            needs,
-            body: Arc::new(move |context, values, sink| {
-                let database = weak
-                    .upgrade()
-                    .ok_or_else(|| refused("the database is closed"))?;
-                body(
-                    &copilot,
-                    &Asker::new(&database, context)?,
-                    &Arguments::new(name, values),
-                )?
-                .into_iter()
-                .try_for_each(sink)
-            }),
+        let signature = Signature::new(needs, name, description)
+            .takes_all(parameters, parameters.len())
+            .gives_all(results);
+        let copilot = Arc::clone(copilot);
+        registry.procedure(signature, UnderPolicy::Checked, move |call| {
+            body(
+                &copilot,
+                &Asker::new(call.database, call.context)?,
+                &call.arguments,
+            )
         });
     };
     let (text, list) = (

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use retrograph_copilot::Copilot;
 use retrograph_engine::{Collected, Origin, Output, Parameters, RunOptions};
 use retrograph_errors::chain;
+use retrograph_extension::{Environment, Registry};
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
@@ -70,8 +71,9 @@ impl Site {
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
+        let copilot = Copilot::attach(&mut Registry::new(&database, Environment::default()));
         Self {
-            copilot: Copilot::attach(&database),
+            copilot,
             authenticator,
             database,
             folder,

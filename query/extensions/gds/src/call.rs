@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use retrograph_engine::functions::{CallContext, Guard, Procedure, Rows};
+use retrograph_engine::functions::{CallContext, Guard, Rows};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
+use retrograph_extension::{Signature, UnderPolicy};
 use retrograph_graph::value::{Map, Value};
 use retrograph_server::Database;
 
@@ -38,76 +39,65 @@ pub(crate) struct Call<'a, 'c> {
 }
 
 pub(crate) struct Registry<'d> {
-    pub database: &'d Arc<Database>,
+    pub host: &'d retrograph_extension::Registry<'d>,
     pub catalog: Arc<Catalog>,
 }
 
 impl Registry<'_> {
-    /// Registers a procedure of whose parameters the first `required` must be given.
+    /// Registers a procedure that only reads, and of whose parameters the first `required` must be given.
     pub fn add(
         &self,
+        name: &str,
+        description: &str,
+        parameters: (Fields<'_>, usize),
+        results: Fields<'_>,
+        body: impl Fn(&Call<'_, '_>) -> Result<Answer, QueryError> + Send + Sync + 'static,
+    ) {
+        self.add_with(Needs::READ, name, description, parameters, results, body);
+    }
+
+    /// Registers a procedure that needs another right.
+    pub fn add_with(
+        &self,
+        needs: Needs,
         name: &str,
         description: &str,
         (parameters, required): (Fields<'_>, usize),
         results: Fields<'_>,
         body: impl Fn(&Call<'_, '_>) -> Result<Answer, QueryError> + Send + Sync + 'static,
     ) {
-        let owned = |fields: Fields<'_>| {
-            fields
-                .iter()
-                .map(|(name, ty)| ((*name).to_owned(), ty.clone()))
-                .collect()
-        };
-        let (weak, catalog, own_name) = (
-            Arc::downgrade(self.database),
-            Arc::clone(&self.catalog),
-            name.to_owned(),
-        );
+        let signature = Signature::new(needs, name, description)
+            .takes_all(parameters, required)
+            .gives_all(results);
+        let (catalog, name) = (Arc::clone(&self.catalog), name.to_owned());
         let columns: Arc<[&str]> = results.iter().map(|(name, _)| *name).collect();
-        self.database.engine().register_procedure(Procedure {
-            name: name.to_owned(),
-            description: description.to_owned(),
-            parameters: owned(parameters),
-            required,
-            results: owned(results),
-            needs: if name.ends_with(".write") {
-                Needs::WRITE
-            } else {
-                Needs::READ
-            },
-            body: Arc::new(move |context, arguments, sink| {
-                let database = weak
-                    .upgrade()
-                    .ok_or_else(|| refused("the database is closed"))?;
-                match body(&Call {
-                    name: &own_name,
-                    context,
-                    database: &database,
+        self.host
+            .procedure(signature, UnderPolicy::Checked, move |call| {
+                let answer = body(&Call {
+                    name: &name,
+                    context: call.context,
+                    database: call.database,
                     catalog: &catalog,
-                    arguments,
+                    arguments: call.arguments.values(),
                     began: Instant::now(),
-                })? {
+                })?;
+                match answer {
                     Answer::Rows(rows) => {
-                        return rows
-                            .iter()
-                            .try_for_each(|row| sink(in_order(row, &columns)));
+                        return Ok(rows.iter().map(|row| in_order(row, &columns)).collect());
                     }
-                    Answer::Streamed(rows) => context.later = Some(rows),
+                    Answer::Streamed(rows) => call.context.later = Some(rows),
                     Answer::Written(text, given, row) => {
                         let (mut row, columns, began) =
                             (Some(row), Arc::clone(&columns), Instant::now());
-                        context.statement = Some((text, given));
-                        context.later = Some(Rows::found(0, move || {
-                            Some(in_order(
-                                &[row.take()?, vec![("writeMillis", millis(began))]].concat(),
-                                &columns,
-                            ))
+                        call.context.statement = Some((text, given));
+                        call.context.later = Some(Rows::found(0, move || {
+                            let time = vec![("writeMillis", millis(began))];
+                            Some(in_order(&[row.take()?, time].concat(), &columns))
                         }));
                     }
                 }
-                Ok(())
-            }),
-        });
+                Ok(Vec::new())
+            });
     }
 }
 

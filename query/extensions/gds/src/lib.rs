@@ -24,21 +24,26 @@ mod selection;
 use std::sync::Arc;
 
 use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_server::Database;
+use retrograph_extension::{Extension, Registry};
 
-/// Gives a database the procedures `gds.*`.
-pub fn attach(database: &Arc<Database>) {
-    let registry = call::Registry {
-        database,
-        catalog: Arc::default(),
-    };
-    projecting::register(&registry);
-    listing::register(&registry);
-    properties::register(&registry);
-    relationships::register(&registry);
-    algorithms::all()
-        .into_iter()
-        .for_each(|algorithm| modes::register(&registry, algorithm));
+/// The procedures `gds.*`.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        let registry = call::Registry {
+            host: registry,
+            catalog: Arc::default(),
+        };
+        projecting::register(&registry);
+        listing::register(&registry);
+        properties::register(&registry);
+        relationships::register(&registry);
+        for algorithm in algorithms::all() {
+            modes::register(&registry, algorithm);
+        }
+        Ok(())
+    }
 }
 
 fn refused(message: impl Into<String>) -> QueryError {

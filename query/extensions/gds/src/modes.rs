@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::functions::Rows;
 use retrograph_engine::types::Type;
@@ -74,7 +75,12 @@ pub(crate) fn register(registry: &Registry<'_>, algorithm: Algorithm) {
             Arc::clone(&algorithm),
             algorithm.bytes,
         );
-        registry.add(
+        let needs = match mode {
+            Mode::Write => Needs::WRITE,
+            _ => Needs::READ,
+        };
+        registry.add_with(
+            needs,
             &name,
             &format!("{}. {what}.", algorithm.description),
             (&parameters, 1),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::functions::Rows;
 use retrograph_engine::types::Type;
@@ -47,7 +48,8 @@ pub(crate) fn register(registry: &Registry<'_>) {
         ("propertiesWritten", Type::Integer),
         ("configuration", Type::Map),
     ];
-    registry.add(
+    registry.add_with(
+        Needs::WRITE,
         "gds.graph.nodeProperties.write",
         "Writes some node properties of a projection to the graph.",
         (&parameters, 2),

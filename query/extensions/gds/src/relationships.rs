@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::{Map, Value};
@@ -29,7 +30,8 @@ pub(crate) fn register(registry: &Registry<'_>) {
         settings.clone(),
     ];
     let parameters = [&named[..], &[property, settings]].concat();
-    registry.add(
+    registry.add_with(
+        Needs::WRITE,
         "gds.graph.relationship.write",
         "Creates the relationships of one type of a projection in the graph.",
         (&parameters, 2),

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use retrograph_engine::{Collected, Origin, Output, Parameters, RunOptions};
+use retrograph_extension::{Environment, Host};
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
 use retrograph_identity::{Authenticator, Credentials, Directory, UserAuthorizer};
@@ -30,7 +31,12 @@ impl Site {
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
-        retrograph_gds::attach(&database);
+        Host::load(
+            &database,
+            Environment::default(),
+            &[Arc::new(retrograph_gds::Feature)],
+        )
+        .unwrap();
         database.create_graph("g").unwrap();
         authenticator
             .directory()

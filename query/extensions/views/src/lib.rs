@@ -10,6 +10,8 @@
 //! so no answer is stale and no commit waits for a view. `docs/internals/views.md` describes the design.
 
 mod catalog;
+mod feature;
+mod metrics;
 mod procedures;
 mod quota;
 mod rewriting;
@@ -22,10 +24,10 @@ mod worker;
 use std::sync::Arc;
 use std::time::Duration;
 
-use retrograph_engine::Tickets;
 use retrograph_engine::{Caller, Engine, EngineSettings, QueryError, RuntimeError};
-use retrograph_server::Database;
+use retrograph_extension::Registry;
 
+pub use feature::Feature;
 pub use view::Statistics;
 
 /// The texts of the slow queries on a caller's graph that the caller may see, without their literals, and their times.
@@ -39,7 +41,8 @@ pub struct Views {
 impl Views {
     /// Registers the procedures `view.*`, and lets the database's queries use the views. `view.suggest` exists only with a log
     /// of slow queries.
-    pub fn attach(database: &Arc<Database>, slow: Option<Arc<SlowQueries>>) -> Self {
+    pub fn attach(registry: &Registry<'_>, slow: Option<Arc<SlowQueries>>) -> Self {
+        let database = registry.database();
         // The background thread must not keep the database open, so upkeep has an engine of its own.
         let engine = Arc::new(Engine::new(EngineSettings {
             plan_cache_bytes_max: 8 << 20,
@@ -47,13 +50,8 @@ impl Views {
         }));
         let catalog = Arc::new(catalog::Catalog::new(database, engine));
         database.engine().use_views(catalog.clone());
-        procedures::register(&catalog, database, slow);
+        procedures::register(&catalog, registry, slow);
         Self { catalog }
-    }
-
-    /// Counts the memory of builds with these tickets. It must be called before the first statement.
-    pub fn count_memory_with(&self, tickets: Arc<dyn Tickets>) {
-        self.catalog.tickets.get_or_init(|| tickets);
     }
 
     /// The name of the graph, the name of the view, and the statistics of each view on this member.

@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use retrograph_engine::functions::{CallContext, Procedure};
+use retrograph_engine::functions::CallContext;
 use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, QueryError, RequiredPrivileges, Right};
+use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_identity::{Arguments, Rows};
@@ -40,38 +41,30 @@ type Body = Box<dyn Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync>
 
 pub(crate) fn register(
     catalog: &Arc<Catalog>,
-    database: &Arc<Database>,
+    registry: &Registry<'_>,
     slow: Option<Arc<SlowQueries>>,
 ) {
-    let add = |name: &'static str,
+    let add = |name,
                needs,
-               description: &str,
+               description,
                parameters: &[(&str, Type)],
                results: &[(&str, Type)],
                body: Body| {
-        let owned = |fields: &[(&str, Type)]| {
-            fields
-                .iter()
-                .map(|(name, ty)| ((*name).to_owned(), ty.clone()))
-                .collect()
-        };
-        let (catalog, weak) = (Arc::clone(catalog), Arc::downgrade(database));
-        database.engine().register_procedure(Procedure {
-            name: name.to_owned(),
-            description: description.to_owned(),
-            parameters: owned(parameters),
-            required: parameters.len().saturating_sub(1),
-            results: owned(results),
-            needs,
-            body: Arc::new(move |context, values, sink| {
-                let database = weak.upgrade().ok_or_else(|| refused("the database is closed"))?;
-                let graph = database.graph_behind(context.read).filter(|graph| !Arc::ptr_eq(graph, database.system_graph()));
-                let Some((group, graph)) = graph.and_then(|graph| Some((database.group_number(&graph)?, graph))) else {
-                    return Err(refused("materialised views belong to the graph of the session, which cannot be `system`"));
-                };
-                let call = Call { catalog: &catalog, database: &database, context, arguments: Arguments::new(name, values), graph, group };
-                body(&call)?.into_iter().try_for_each(sink)
-            }),
+        let required = parameters.len().saturating_sub(1);
+        let signature = Signature::new(needs, name, description)
+            .takes_all(parameters, required)
+            .gives_all(results);
+        let catalog = Arc::clone(catalog);
+        registry.procedure(signature, UnderPolicy::Checked, move |call| {
+            let (group, graph) = graph_of(call.database, call.context)?;
+            body(&Call {
+                catalog: &catalog,
+                database: call.database,
+                context: call.context,
+                arguments: call.arguments,
+                graph,
+                group,
+            })
         });
     };
     let (text, integer) = (|name| (name, Type::String), |name| (name, Type::Integer));
@@ -141,6 +134,19 @@ pub(crate) fn register(
             }),
         );
     }
+}
+
+/// The graph of the session, with the number of its group.
+fn graph_of(
+    database: &Database,
+    context: &CallContext<'_>,
+) -> Result<(u64, Arc<Graph>), QueryError> {
+    let graph = database.graph_behind(context.read);
+    let graph = graph.filter(|graph| !Arc::ptr_eq(graph, database.system_graph()));
+    let numbered = graph.and_then(|graph| Some((database.group_number(&graph)?, graph)));
+    numbered.ok_or_else(|| {
+        refused("materialised views belong to the graph of the session, which cannot be `system`")
+    })
 }
 
 impl Call<'_, '_> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_engine::{Collected, Origin, Parameters, Rule, RunOptions, Summary};
+use retrograph_extension::{Environment, Registry};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_identity::{Authenticator, Credentials, Directory, UserAuthorizer};
@@ -88,8 +89,12 @@ impl Site {
                 })
                 .collect()
         };
+        let views = Views::attach(
+            &Registry::new(&database, Environment::default()),
+            Some(Arc::new(texts)),
+        );
         Self {
-            views: Views::attach(&database, Some(Arc::new(texts))),
+            views,
             slow,
             authenticator,
             database,

@@ -121,12 +121,6 @@ pub trait Repositories: Send + Sync {
         Ok(())
     }
 
-    /// Answers the same implementation on another member.
-    ///
-    /// # Errors
-    /// The question is not understood, or what it asks for has failed.
-    fn answer(&self, question: &[u8]) -> Result<Vec<u8>, RepositoryError>;
-
     /// The jobs of this member, the oldest first.
     fn jobs(&self) -> Vec<BackupJob>;
 

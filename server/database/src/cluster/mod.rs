@@ -26,7 +26,6 @@ use retrograph_raft::{
 };
 
 use self::member::{Member, MemberIdentity};
-use self::placement::Placement;
 use crate::data_dir::{DataDir, DataDirError};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::group::Group;
@@ -152,7 +151,7 @@ impl Database {
         turning: Turning,
     ) -> Result<Arc<Self>, DatabaseError> {
         let database = Self::open_directory(directory, options, Some(member), turning)?;
-        let placement = Placement::start(&database).map_err(DatabaseError::Thread)?;
+        let placement = placement::start(&database).map_err(DatabaseError::Thread)?;
         // It was just made.
         let _ = database.placement.set(placement);
         Ok(database)

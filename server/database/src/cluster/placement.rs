@@ -8,21 +8,18 @@
 
 use super::Leader;
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::sync::{Arc, Weak};
-use std::thread::{self, JoinHandle};
+use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
 use retrograph_errors::chain;
-use retrograph_graph::background;
 use retrograph_graph::ids::Version;
 use retrograph_graph::turns::Wanted;
 use retrograph_raft::{GroupId, MemberId, ReplicatedGroup};
+use retrograph_runtime::{Schedule, Task};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::database::{Database, DatabaseError, SYSTEM};
-use crate::health::report;
+use crate::database::{Database, DatabaseError};
 use crate::registry;
 use crate::registry::{Members, SYSTEM_GROUP};
 use crate::replication::{Shared, wait};
@@ -40,68 +37,16 @@ const WOKEN_AFTER: u32 = 8;
 /// A member that lacks at most so many entries can have a vote.
 const LACKING_MAX: u64 = 1_000;
 
-/// The thread; it ends when this is dropped.
-pub(crate) struct Placement {
-    stop: Arc<(Mutex<bool>, Condvar)>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Placement {
-    pub(crate) fn start(database: &Arc<Database>) -> std::io::Result<Self> {
-        let stop = Arc::new((Mutex::new(false), Condvar::new()));
-        let (stopped, database) = (Arc::clone(&stop), Arc::downgrade(database));
-        let thread = background::start("retrograph-place", move || run(&database, &stopped))?;
-        Ok(Self {
-            stop,
-            thread: Some(thread),
+pub(crate) fn start(database: &Arc<Database>) -> std::io::Result<Task> {
+    let schedule = Schedule::every("placement", PERIOD)
+        .warns("the graphs cannot be placed on the members that are to hold them");
+    let (weak, mut seen) = (Arc::downgrade(database), Seen::default());
+    database
+        .tasks
+        .start(schedule, move |_| match weak.upgrade() {
+            Some(database) => database.place(&mut seen).map_err(|error| chain(&error)),
+            None => Ok(()),
         })
-    }
-}
-
-impl Drop for Placement {
-    fn drop(&mut self) {
-        *self.stop.0.lock() = true;
-        self.stop.1.notify_all();
-        if let Some(thread) = self.thread.take()
-            // It may be the one that held the database last.
-            && thread.thread().id() != thread::current().id()
-        {
-            // It has nothing to say but that it panicked, which it has said already.
-            let _ = thread.join();
-        }
-    }
-}
-
-fn run(database: &Weak<Database>, stop: &(Mutex<bool>, Condvar)) {
-    let mut seen = Seen::default();
-    loop {
-        {
-            let mut stopped = stop.0.lock();
-            if !*stopped {
-                stop.1.wait_for(&mut stopped, PERIOD);
-            }
-            if *stopped {
-                return;
-            }
-        }
-        let Some(database) = database.upgrade() else {
-            return;
-        };
-        match database.place(&mut seen) {
-            Ok(()) => seen.trouble = None,
-            Err(error) => {
-                let cause = chain(&error);
-                if seen.trouble.as_ref() != Some(&cause) {
-                    report(
-                        SYSTEM,
-                        "cannot be followed in where graphs are to be",
-                        &cause,
-                    );
-                    seen.trouble = Some(cause);
-                }
-            }
-        }
-    }
 }
 
 /// What was found in the rounds before.
@@ -115,7 +60,6 @@ struct Seen {
     strays: HashMap<GroupId, u32>,
     /// The graphs that share their salt keys with copies.
     sharing: HashSet<GroupId>,
-    trouble: Option<String>,
     /// Who led `system`.
     leader: Option<Leader>,
 }

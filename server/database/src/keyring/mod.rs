@@ -328,28 +328,10 @@ impl SubjectKeys for MemberKeyring {
     }
 }
 
-/// Answers the questions of another member about the keyring.
-pub type KeyringAnswerer = Box<dyn Fn(u64, &[u8]) -> Result<Vec<u8>, String> + Send + Sync>;
-
 impl Database {
     /// The keyring of personal properties and openings.
     #[must_use]
     pub fn keyring(&self) -> &MemberKeyring {
         &self.keyring
-    }
-
-    /// Says who answers other members about the keyring. Only the first call counts.
-    pub fn answer_about_keyring_by(&self, answerer: KeyringAnswerer) {
-        self.keyring_answerer.get_or_init(|| answerer);
-    }
-
-    /// Answers a question of a member.
-    ///
-    /// # Errors
-    /// Nobody answers yet, or the question is refused.
-    pub fn answer_about_keyring(&self, member: u64, question: &[u8]) -> Result<Vec<u8>, String> {
-        self.keyring_answerer
-            .get()
-            .ok_or("this member is starting")?(member, question)
     }
 }

@@ -68,7 +68,7 @@ use pins::{Pins, Trailer};
 pub use pins::{is_time_observed, is_uncommitted, policies_in_force};
 pub use policy::ReceiptPolicy;
 pub(crate) use procedures::register;
-pub use records::Recorder;
+pub use records::keep_records;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
 use sealed::Sealing;
 pub use sealed::Withheld;

@@ -11,14 +11,13 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use retrograph_errors::chain;
-use retrograph_graph::{Graph, GraphError, background};
+use retrograph_graph::{Graph, GraphError};
 use retrograph_heads::TreeHead;
 use retrograph_keys::{KeyError, KeyStatement, KeyStore, SignedNote, VerifierKey};
+use retrograph_runtime::{Schedule, Task};
 use sha2::{Digest, Sha256};
 
 use super::outbox::Unsent;
@@ -168,50 +167,25 @@ fn key_record(note: &SignedNote) -> ([u8; 16], String) {
     )
 }
 
-/// Keeps the records of a server up to date, from a thread of its own; a last time when it is dropped.
-#[derive(Debug)]
-pub struct Recorder {
-    stop: Sender<()>,
-    thread: Option<JoinHandle<()>>,
-}
-
-impl Recorder {
-    /// Begins to. When it returns, the server has a key that signs, or has said why not.
-    ///
-    /// # Errors
-    /// There is no thread for it.
-    pub fn start(database: Arc<Database>) -> std::io::Result<Self> {
-        if let Some(reason) = database.signing_key().ok().and_then(|key| key.locked) {
-            report(
-                "of this server",
-                "gives no receipts",
-                &chain(&ReceiptError::Locked(reason)),
-            );
-        }
-        let (stop, stopped) = channel();
-        let thread = background::start("retrograph-records", move || {
-            let (mut sent, mut has_failed, mut is_last) = (HashSet::new(), false, false);
-            loop {
-                let recorded = database.record_all(&mut sent);
-                if let Some(error) = recorded.as_ref().err().filter(|_| !has_failed) {
-                    report("system", "cannot record tree heads and keys", &chain(error));
-                }
-                has_failed = recorded.is_err();
-                if is_last {
-                    return;
-                }
-                is_last = stopped.recv_timeout(PERIOD) != Err(RecvTimeoutError::Timeout);
-            }
-        })?;
-        let thread = Some(thread);
-        Ok(Self { stop, thread })
+/// Starts the task that records the tree heads and the keys of a server, a last time when it stops. When this returns, the server
+/// has a key that signs, or has said why not.
+///
+/// # Errors
+/// There is no thread for it.
+pub fn keep_records(database: &Arc<Database>) -> std::io::Result<Task> {
+    if let Some(reason) = database.signing_key().ok().and_then(|key| key.locked) {
+        report(
+            "of this server",
+            "gives no receipts",
+            &chain(&ReceiptError::Locked(reason)),
+        );
     }
-}
-
-impl Drop for Recorder {
-    fn drop(&mut self) {
-        // Neither fails unless the thread has panicked, which it has said already.
-        let _ = self.stop.send(());
-        let _ = self.thread.take().map(JoinHandle::join);
-    }
+    let schedule = Schedule::every("records", PERIOD)
+        .first_after(Duration::ZERO)
+        .with_last_round()
+        .warns("tree heads and keys cannot be recorded");
+    let (own, mut sent) = (Arc::clone(database), HashSet::new());
+    database.tasks.start(schedule, move |_| {
+        own.record_all(&mut sent).map_err(|error| chain(&error))
+    })
 }

@@ -17,13 +17,23 @@ mod setting;
 mod write;
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::{Extension, Registry};
 use retrograph_graph::value::Value;
 
 pub use history::{History, Step};
 pub use live::read as live_rules;
 pub use plan::apply_for_graph;
-pub use procedures::entries;
 pub use rule::{Change, Kind, Rule, Rules};
+
+/// The procedures `access.*`.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.procedures_for_users(procedures::entries());
+        Ok(())
+    }
+}
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::period::DAY;
-use retrograph_identity::{Call, Entry, Record, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Record, Rows};
 
 use crate::file::{File, message, section};
 use crate::history::{left_at, of_rule};
@@ -24,7 +25,7 @@ use crate::{int, live, patch, refused};
 pub fn entries() -> Vec<Entry> {
     let maps = || Type::List(Box::new(Type::Map));
     vec![
-        Entry::new(
+        Signature::new(
             Needs::INSPECT,
             "access.export",
             "The tenants, roles, users' roles, policies, budgets and flags as an access file, or `only` some sections. With the option `file`, \
@@ -33,7 +34,7 @@ pub fn entries() -> Vec<Entry> {
         .may_take("options", Type::Map)
         .gives("file", Type::String)
         .rows(|call| Ok(vec![vec![Value::string(export(call)?)]])),
-        Entry::new(
+        Signature::new(
             Needs::ADMINISTER,
             "access.plan",
             "What applying an access file would change, who last changed each rule, and what that would do to the requests of the last \
@@ -48,7 +49,7 @@ pub fn entries() -> Vec<Entry> {
         .gives("newUsers", Type::List(Box::new(Type::String)))
         .gives("obstacle", Type::String)
         .rows(plan),
-        Entry::new(Needs::ADMINISTER, "access.apply", "Makes the live state that of an access file, in one commit. With the id of a `plan`, it refuses if either has changed since.")
+        Signature::new(Needs::ADMINISTER, "access.apply", "Makes the live state that of an access file, in one commit. With the id of a `plan`, it refuses if either has changed since.")
             .takes("file", Type::String)
             .may_take("plan", Type::String)
             .gives("changes", Type::Integer)

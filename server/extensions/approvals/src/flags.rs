@@ -5,13 +5,14 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
-use retrograph_identity::{Call, Entry, Record, Records};
+use retrograph_identity::{Call, Entry, ForUsers, Record, Records};
 use sha2::{Digest as _, Sha256};
 
 use crate::{reason, refused};
@@ -160,7 +161,7 @@ pub fn check_flag_name(name: &str) -> Result<(), QueryError> {
 }
 
 pub(crate) fn entries() -> Vec<Entry> {
-    let set = Entry::new(
+    let set = Signature::new(
         Needs::ADMINISTER,
         "flag.set",
         "Switches a flag of a tenant on (true), off (false), or on for a percentage of keys (a number), with a reason. A flag that is on goes off by itself at `until`, a datetime or its text.",
@@ -284,7 +285,7 @@ fn instant(value: &Value) -> Option<SystemTime> {
 
 /// A procedure that lists either the current settings, with their end dates applied, or all as they were made.
 fn listing(name: &'static str, description: &'static str, is_current: bool) -> Entry {
-    Entry::new(Needs::LOGIN, name, description)
+    Signature::new(Needs::LOGIN, name, description)
         .gives("tenant", Type::String)
         .gives("name", Type::String)
         .gives("enabled", Type::Boolean)

@@ -14,7 +14,8 @@ mod flags;
 mod procedures;
 
 use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_identity::{Arguments, Entry};
+use retrograph_extension::{Extension, FlagState, Registry};
+use retrograph_identity::Arguments;
 
 pub use approval::{Approval, Request, decisions, in_person, take};
 pub use flags::{Flag, FlagSetting, PSI as PSI_FLAG, check_flag_name, flag_in_force, flags_of};
@@ -22,13 +23,25 @@ pub use flags::{Flag, FlagSetting, PSI as PSI_FLAG, check_flag_name, flag_in_for
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;
 
-/// The procedures `approval.*` and `flag.*`.
-#[must_use]
-pub fn entries() -> Vec<Entry> {
-    procedures::entries()
-        .into_iter()
-        .chain(flags::entries())
-        .collect()
+/// The procedures `approval.*` and `flag.*`, and the flags that applications read.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.procedures_for_users(procedures::entries());
+        registry.procedures_for_users(flags::entries());
+        registry.flags(|records, tenant, key| {
+            let state = |flag: Flag| FlagState {
+                is_on: flag.is_on_for(key),
+                is_split: flag.is_split(),
+                percent: flag.percent,
+                version: flag.number,
+                name: flag.name,
+            };
+            Ok(flags_of(records, tenant)?.into_iter().map(state).collect())
+        });
+        Ok(())
+    }
 }
 
 /// An argument that explains something to people.

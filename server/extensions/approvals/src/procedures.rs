@@ -1,11 +1,12 @@
 //! The procedures `approval.*`.
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Parameters, QueryError, Right};
 use retrograph_errors::chain;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Record};
+use retrograph_identity::{Call, Entry, ForUsers, Record};
 
 use crate::approval::{self, Person, Request};
 use crate::{reason, refused};
@@ -18,7 +19,7 @@ const GENERAL: &str = "general";
 
 pub(crate) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(
+        Signature::new(
             TAKING_PART,
             "approval.request",
             "Asks a user of another role to approve something that a script or a person then does. It expires after `days`, or a week.",
@@ -42,7 +43,7 @@ pub(crate) fn entries() -> Vec<Entry> {
         }),
         deciding("approval.approve", "Approves another user's request, and returns the receipt of that commit.", true),
         deciding("approval.refuse", "Refuses another user's request, and returns the receipt of that commit.", false),
-        Entry::new(
+        Signature::new(
             TAKING_PART,
             "approval.use",
             "Uses up an approval of `approval.request`. It fails unless the caller's request is approved, unexpired and unused.",
@@ -54,7 +55,7 @@ pub(crate) fn entries() -> Vec<Entry> {
 }
 
 fn deciding(name: &'static str, description: &'static str, is_approved: bool) -> Entry {
-    Entry::new(TAKING_PART, name, description)
+    Signature::new(TAKING_PART, name, description)
         .takes("id", Type::String)
         .may_take("comment", Type::String)
         .gives("version", Type::Integer)
@@ -121,7 +122,8 @@ fn list() -> Entry {
     ];
     const TIMES: [&str; 4] = ["requested", "expires", "decided", "used"];
     let description = "The requests that the caller has made or may decide, the latest first. Auditors see those to their tenant, and administrators all.";
-    let entry = Entry::new(Needs::LOGIN, "approval.list", description).gives("state", Type::String);
+    let entry =
+        Signature::new(Needs::LOGIN, "approval.list", description).gives("state", Type::String);
     let entry = TEXTS.iter().fold(entry, |entry, (column, _)| {
         entry.gives(column, Type::String)
     });

@@ -26,18 +26,40 @@ mod steps;
 mod switch;
 mod turns;
 
+use retrograph_errors::chain;
+use retrograph_extension::{Extension, Registry, Schedule};
+use std::time::Duration;
+
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_graph::value::Value;
 
-pub use procedures::attach;
 pub use turns::thaw_abandoned;
+
+/// How often a server looks for graphs that an interrupted switch has left without writes.
+const THAW_PERIOD: Duration = Duration::from_secs(2);
+
+/// The procedures `release.*`.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        procedures::register(registry);
+        // If this fails, a server tries again, and so does the next step of the release.
+        let _ = thaw_abandoned(registry.database());
+        let schedule = Schedule::every("thaw", THAW_PERIOD)
+            .warns("a graph that a release has frozen cannot be thawed");
+        registry.task(schedule.left_after(THAW_PERIOD), |database, _| {
+            thaw_abandoned(database).map_err(|error| chain(&error))
+        })
+    }
+}
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
 }
 
 fn failed(error: impl std::error::Error) -> QueryError {
-    refused(retrograph_errors::chain(&error))
+    refused(chain(&error))
 }
 
 fn int(number: u64) -> Value {

@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_approvals::check_flag_name;
-use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
+use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::value::{Map, Value};
-use retrograph_identity::{Arguments, Directory, Rows};
-use retrograph_server::Database;
+use retrograph_identity::{Arguments, Rows};
 
 use crate::operator::Operator;
 use crate::record::{Release, Way};
@@ -36,59 +35,33 @@ const STEP: [(&str, Type); 6] = [
     ("receipt", Type::Any),
 ];
 
-/// Makes the procedures callable. `directory` has the users, if they log in.
-pub fn attach(database: &Arc<Database>, directory: Option<&Arc<Directory>>) {
-    let register = |name: &'static str,
-                    needs,
-                    description: &str,
-                    (parameters, required): (Columns<'_>, usize),
-                    results: Columns<'_>,
-                    body: Box<Body>| {
-        let owned = |columns: Columns<'_>| {
-            columns
-                .iter()
-                .map(|(name, ty)| ((*name).to_owned(), ty.clone()))
-                .collect()
-        };
-        let (weak, directory) = (Arc::downgrade(database), directory.map(Arc::downgrade));
-        database.engine().register_procedure(Procedure {
-            name: name.to_owned(),
-            description: description.to_owned(),
-            parameters: owned(parameters),
-            required,
-            results: owned(results),
-            needs,
-            body: Arc::new(move |context, values, sink| {
-                let closed = || refused("the database is closed");
-                let database = weak.upgrade().ok_or_else(closed)?;
-                let directory = directory
-                    .as_ref()
-                    .map(|directory| directory.upgrade().ok_or_else(closed))
-                    .transpose()?;
-                let operator = Operator {
-                    database: &database,
-                    directory: directory.as_ref(),
-                    context,
-                };
-                body(&operator, &Arguments::new(name, values))?
-                    .into_iter()
-                    .try_for_each(sink)
-            }),
+pub(crate) fn register(registry: &Registry<'_>) {
+    let register = |signature, body: Box<Body>| {
+        let directory = registry
+            .authenticator()
+            .map(|it| Arc::downgrade(it.directory()));
+        registry.procedure(signature, UnderPolicy::Checked, move |call| {
+            let closed = || refused("the database is closed");
+            let directory = directory.as_ref().map(|it| it.upgrade().ok_or_else(closed));
+            let directory = directory.transpose()?;
+            let operator = Operator {
+                database: call.database,
+                directory: directory.as_ref(),
+                context: call.context,
+            };
+            body(&operator, &call.arguments)
         });
     };
-    // If this fails, a server tries again, and so does the next step of the release.
-    let _ = crate::thaw_abandoned(database);
     let step = |name, description, more: (Columns<'_>, usize), results: Columns<'_>, step: Step| {
-        let parameters = [&[("graph", Type::String)], more.0].concat();
         let body = move |operator: &Operator<'_, '_>, arguments: &Arguments<'_>| {
             take_step(operator, arguments, step)
         };
         register(
-            name,
-            Needs::ADMINISTER,
-            description,
-            (&parameters, 1 + more.1),
-            &[&STEP, results].concat(),
+            Signature::new(Needs::ADMINISTER, name, description)
+                .takes("graph", Type::String)
+                .takes_all(more.0, more.1)
+                .gives_all(&STEP)
+                .gives_all(results),
             Box::new(body),
         );
     };
@@ -153,11 +126,12 @@ pub fn attach(database: &Arc<Database>, directory: Option<&Arc<Directory>>) {
     ]
     .concat();
     register(
-        "release.list",
-        Needs::INSPECT,
-        "The releases of all graphs, the latest first.",
-        (&[], 0),
-        &columns,
+        Signature::new(
+            Needs::INSPECT,
+            "release.list",
+            "The releases of all graphs, the latest first.",
+        )
+        .gives_all(&columns),
         Box::new(|operator, _| {
             Ok(Release::all(&operator.database.records()?)?
                 .iter()

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use retrograph_extension::{Ending, Statement};
 use serde::{Deserialize, Serialize};
 
 /// The upper bounds of the buckets of the latency histogram. One more bucket has the slower statements.
@@ -11,38 +12,6 @@ pub const LATENCY_BOUNDS_MS: [u64; 12] = [1, 2, 5, 10, 25, 50, 100, 250, 500, 1_
 /// How many rules are told apart among denials. Further ones count as [`OTHER_RULES`].
 const RULES_MAX: usize = 100;
 const OTHER_RULES: &str = "(other rules)";
-
-/// How a statement has ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// As it should.
-    Done,
-    /// With a mistake of the client, a conflict, or a limit on one statement.
-    Failed,
-    /// With a fault of the server, which spends the error budget.
-    Error,
-    /// It was turned away because of load or a quota.
-    Rejected,
-    /// A rule of this name did not allow it.
-    Denied(String),
-}
-
-/// A statement that has ended.
-#[derive(Clone, Debug)]
-pub struct Statement<'a> {
-    /// The id of its user.
-    pub user: &'a str,
-    /// The name of its graph.
-    pub graph: &'a str,
-    /// How it has ended.
-    pub ending: Ending,
-    /// What it cost, in thousandths of request units.
-    pub milliunits: u64,
-    /// How long it took, if it had begun.
-    pub time: Option<Duration>,
-    /// How long of that it waited for its turn.
-    pub waited: Duration,
-}
 
 /// The use of one tenant in some time. Its JSON is stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,10 +9,10 @@
 //! therefore counts once. Each batch also says which time it covers, so time without one shows as a [`Gap`].
 
 mod batch;
+mod feature;
 mod figures;
 mod gaps;
 mod meter;
-mod periodic;
 mod record;
 mod recorder;
 mod sampler;
@@ -29,10 +29,10 @@ use retrograph_identity::DEFAULT_TENANT;
 use retrograph_server::{Database, DatabaseError, ReceiptError};
 
 pub use batch::{Batch, CLUSTER, Host, RunHour, TenantHour};
-pub use figures::{Ending, Figures, LATENCY_BOUNDS_MS, Statement};
+pub use feature::Feature;
+pub use figures::{Figures, LATENCY_BOUNDS_MS};
 pub use gaps::Gap;
 pub use meter::Meter;
-pub use periodic::Periodic;
 pub use record::UsageRecord;
 pub use recorder::Recorder;
 pub use sampler::{Sampled, Sampler};

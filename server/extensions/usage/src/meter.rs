@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
+use retrograph_extension::Statement;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 
-use crate::{Figures, Statement, hour_of};
+use crate::{Figures, hour_of};
 
 /// Threads count in separate places, so that they seldom wait for each other.
 const SHARDS: usize = 16;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
+use retrograph_extension::{Ending, Statement};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::entry::Stated;
 use retrograph_graph::ids::SystemTime;
 use retrograph_server::{Database, OpenOptions, Scope};
 use retrograph_usage::{
-    Batch, Ending, Figures, Gap, HOUR, Meter, Recorder, RunHour, Sampled, Sampler, Statement,
-    UsageError, UsageRecord,
+    Batch, Figures, Gap, HOUR, Meter, Recorder, RunHour, Sampled, Sampler, UsageError, UsageRecord,
 };
 use tempfile::TempDir;
 

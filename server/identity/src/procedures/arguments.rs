@@ -16,15 +16,21 @@ const AUDITED: i64 = 1_000;
 
 /// The values that a procedure is called with.
 pub struct Arguments<'a> {
-    pub(super) name: &'static str,
+    pub(super) name: &'a str,
     pub(super) values: &'a [Value],
 }
 
 impl<'a> Arguments<'a> {
     /// Those of a call of the procedure `name`.
     #[must_use]
-    pub const fn new(name: &'static str, values: &'a [Value]) -> Self {
+    pub const fn new(name: &'a str, values: &'a [Value]) -> Self {
         Self { name, values }
+    }
+
+    /// The arguments that are given.
+    #[must_use]
+    pub const fn values(&self) -> &'a [Value] {
+        self.values
     }
 
     /// An argument as it is; null if it is left out.

@@ -4,17 +4,19 @@ use std::sync::Arc;
 
 use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 
 use super::entry::{Call, Entry};
+use crate::ForUsers;
 use crate::{AuditedChange, AuditedFailure, DEFAULT_TENANT};
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(Needs::AUDIT,
+        Signature::new(Needs::AUDIT,
             "audit.failedLogins",
             "Failed logins, the last first: of the users of the caller's tenant, or all for an administrator.",
         )
@@ -27,7 +29,7 @@ pub(super) fn entries() -> Vec<Entry> {
         .gives("last", Type::DateTime)
         .gives("hasOlder", Type::Boolean)
         .rows(failed_logins),
-        Entry::new(Needs::AUDIT,
+        Signature::new(Needs::AUDIT,
             "audit.changes",
             "Who changed users, roles, keys and graphs, the last first: what concerns the caller's tenant, or all for an administrator.",
         )

@@ -3,9 +3,9 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use retrograph_engine::functions::{CallContext, Procedure};
+use retrograph_engine::functions::{CallContext, Procedure, Signature};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError, Refusal};
+use retrograph_engine::{QueryError, Refusal};
 use retrograph_graph::value::Value;
 
 use super::arguments::Arguments;
@@ -67,94 +67,58 @@ impl Call<'_, '_> {
     }
 }
 
-/// The declaration of a procedure that works on the users of a server.
+/// A procedure that works on the users of a server.
 #[must_use]
 pub struct Entry {
-    name: &'static str,
-    description: &'static str,
-    needs: Needs,
-    parameters: Vec<(String, Type)>,
-    required: usize,
-    results: Vec<(String, Type)>,
+    signature: Signature,
     body: Box<Body>,
 }
 
-impl Entry {
-    /// A procedure without parameters and results.
-    pub fn new(needs: Needs, name: &'static str, description: &'static str) -> Self {
-        Self {
-            name,
-            description,
-            needs,
-            parameters: Vec::new(),
-            required: 0,
-            results: Vec::new(),
-            body: Box::new(|_| Ok(Rows::new())),
-        }
-    }
-
-    /// With one more parameter.
-    pub fn takes(mut self, name: &str, ty: Type) -> Self {
-        self = self.may_take(name, ty);
-        self.required = self.parameters.len();
-        self
-    }
-
-    /// With one more parameter that may be left out.
-    pub fn may_take(mut self, name: &str, ty: Type) -> Self {
-        self.parameters.push((name.to_owned(), ty));
-        self
-    }
-
-    /// With one more result column.
-    pub fn gives(mut self, name: &str, ty: Type) -> Self {
-        self.results.push((name.to_owned(), ty));
-        self
-    }
-
-    /// Finds the rows.
-    pub fn rows(
-        mut self,
+/// Gives a signature a body that works on the users of a server.
+pub trait ForUsers: Sized {
+    /// The body finds the rows.
+    fn rows(
+        self,
         body: impl Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync + 'static,
-    ) -> Self {
-        self.body = Box::new(body);
-        self
-    }
+    ) -> Entry;
 
-    /// Does something and yields nothing.
-    pub fn does(
+    /// The body does something and yields nothing.
+    fn does(
         self,
         body: impl Fn(&Call<'_, '_>) -> Result<(), QueryError> + Send + Sync + 'static,
-    ) -> Self {
+    ) -> Entry {
         self.rows(move |call| body(call).map(|()| Rows::new()))
     }
+}
 
+impl ForUsers for Signature {
+    fn rows(
+        self,
+        body: impl Fn(&Call<'_, '_>) -> Result<Rows, QueryError> + Send + Sync + 'static,
+    ) -> Entry {
+        Entry {
+            signature: self,
+            body: Box::new(body),
+        }
+    }
+}
+
+impl Entry {
     /// The procedure for the engine. The authenticator holds the database and so the engine, which must not hold it in
     /// turn: the data directory would never be closed.
     pub fn procedure(self, authenticator: &Arc<Authenticator>) -> Procedure {
-        let authenticator = Arc::downgrade(authenticator);
-        let Self {
-            name, needs, body, ..
-        } = self;
-        Procedure {
-            name: name.to_owned(),
-            description: self.description.to_owned(),
-            parameters: self.parameters,
-            required: self.required,
-            results: self.results,
-            needs,
-            body: Arc::new(move |context, values, sink| {
-                let stopped = || Refusal::Undecided("the server is stopping".to_owned());
-                let authenticator = authenticator.upgrade().ok_or_else(stopped)?;
-                let call = Call {
-                    authenticator: &authenticator,
-                    directory: authenticator.directory(),
-                    context,
-                    arguments: Arguments { name, values },
-                };
-                body(&call)?.into_iter().try_for_each(sink)
-            }),
-        }
+        let Self { signature, body } = self;
+        let (authenticator, name) = (Arc::downgrade(authenticator), signature.name().to_owned());
+        signature.runs(move |context, values| {
+            let stopped = || Refusal::Undecided("the server is stopping".to_owned());
+            let authenticator = authenticator.upgrade().ok_or_else(stopped)?;
+            body(&Call {
+                authenticator: &authenticator,
+                directory: authenticator.directory(),
+                context,
+                arguments: Arguments::new(&name, values),
+            })
+        })
     }
 }
 

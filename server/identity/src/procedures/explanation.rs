@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::output::{element_id, element_of};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, RuntimeError};
@@ -12,11 +13,12 @@ use retrograph_policy::{Action, Decision, Element, Reason};
 
 use super::entry::{Call, Entry, Rows, texts};
 use crate::DirectoryError;
+use crate::ForUsers;
 use crate::directory::command;
 use crate::restrictions::Asking;
 
 pub(super) fn entry() -> Entry {
-    Entry::new(
+    Signature::new(
         Needs::INSPECT,
         "policy.why",
         "Whether a `user`, or each user, sees an `element` of this graph now, and by which rules. Each hidden property has a \

@@ -1,15 +1,17 @@
 //! API keys by procedure.
 
 use retrograph_engine::Needs;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
 
 use super::entry::Entry;
 use crate::ApiKeyInfo;
+use crate::ForUsers;
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "apiKey.create",
             "Makes an API key for a user. It is told here and never again.",
         )
@@ -29,13 +31,13 @@ pub(super) fn entries() -> Vec<Entry> {
                 made.key.expose().into(),
             ]])
         }),
-        Entry::new(Needs::ADMINISTER, "apiKey.drop", "Removes an API key.")
+        Signature::new(Needs::ADMINISTER, "apiKey.drop", "Removes an API key.")
             .takes("id", Type::String)
             .does(|call| {
                 let id = call.arguments.text(0)?;
                 Ok(call.directory.drop_api_key(call.actor(), &id)?)
             }),
-        Entry::new(Needs::INSPECT,
+        Signature::new(Needs::INSPECT,
             "apiKey.list",
             "The API keys, without their secrets. `expires` is in microseconds since the Unix epoch.",
         )

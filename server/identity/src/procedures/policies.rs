@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
 use retrograph_server::StoredPolicy;
 
 use super::entry::{Call, Entry, Rows};
 use crate::EVERY_GRAPH;
+use crate::ForUsers;
 use crate::directory::command;
 use crate::snapshot::Snapshot;
 
@@ -33,7 +35,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let dropped = call.directory.drop_policy(call.actor(), (&name, &graph));
             super::if_there(dropped, call.arguments.flag(2, false)?)
         }),
-        Entry::new(Needs::AUDIT, "policy.list", "The policies and the privileges on elements, as they were written and in Cedar, for the graphs that the caller may see.")
+        Signature::new(Needs::AUDIT, "policy.list", "The policies and the privileges on elements, as they were written and in Cedar, for the graphs that the caller may see.")
             .gives("name", Type::String)
             .gives("graph", Type::String)
             .gives("role", Type::String)
@@ -41,11 +43,11 @@ pub(super) fn entries() -> Vec<Entry> {
             .gives("cedar", Type::String)
             .gives("digest", Type::Bytes)
             .rows(list),
-        Entry::new(Needs::ADMINISTER, "user.setAttributes", "Sets attributes of a user, which policies read as `principal.clearance`, for example. Null removes one, and those that are not named stay.")
+        Signature::new(Needs::ADMINISTER, "user.setAttributes", "Sets attributes of a user, which policies read as `principal.clearance`, for example. Null removes one, and those that are not named stay.")
             .takes("name", Type::String)
             .takes("attributes", Type::Map)
             .does(|call| Ok(call.directory.set_attributes(call.actor(), &call.arguments.text(0)?, call.arguments.map(1)?)?)),
-        Entry::new(Needs::INSPECT, "user.attributes", "The attributes of the users that have any.")
+        Signature::new(Needs::INSPECT, "user.attributes", "The attributes of the users that have any.")
             .gives("name", Type::String)
             .gives("attributes", Type::Map)
             .rows(|call| {
@@ -60,8 +62,8 @@ pub(super) fn entries() -> Vec<Entry> {
     ]
 }
 
-fn on_policy(name: &'static str, description: &'static str) -> Entry {
-    Entry::new(Needs::ADMINISTER, name, description)
+fn on_policy(name: &'static str, description: &'static str) -> Signature {
+    Signature::new(Needs::ADMINISTER, name, description)
         .takes("name", Type::String)
         .takes("graph", Type::String)
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_cypher::Detail;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, Refusal, RuntimeError};
 use retrograph_graph::value::Value;
@@ -11,6 +12,7 @@ use retrograph_server::StoredPrivilege;
 use super::arguments::Arguments;
 use super::entry::{Call, Entry, Rows};
 use super::policies::listed;
+use crate::ForUsers;
 use crate::directory::{Privileges, command};
 
 /// The entries of the map that describes privileges.
@@ -36,7 +38,7 @@ pub(super) fn entries() -> Vec<Entry> {
         "command",
         "revokeCommand",
     ];
-    let list = Entry::new(
+    let list = Signature::new(
         Needs::LOGIN,
         "policy.privileges",
         "The privileges on elements of all roles, or `byUser` of some `users` or of the caller. Who does not administer is told \
@@ -138,8 +140,8 @@ fn add(call: &Call<'_, '_>, effect: &str) -> Result<(), QueryError> {
     Ok(())
 }
 
-fn on_privileges(name: &'static str, description: &'static str) -> Entry {
-    let entry = Entry::new(Needs::ADMINISTER, name, description);
+fn on_privileges(name: &'static str, description: &'static str) -> Signature {
+    let entry = Signature::new(Needs::ADMINISTER, name, description);
     entry
         .takes("role", Type::Any)
         .takes("graph", Type::Any)

@@ -3,16 +3,18 @@
 use std::sync::Arc;
 
 use retrograph_engine::Needs;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_graph::value::Value;
 
 use super::entry::{Entry, texts};
 use super::if_there;
+use crate::ForUsers;
 use crate::{Actions, Grant, RoleGrant};
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "role.create",
             "Makes a role that grants nothing yet, or what another one grants. Of a role of the name it says what \
              happens: 'fail', 'keep' or 'replace'.",
@@ -27,7 +29,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 .directory
                 .make_role(call.actor(), &name, copy_of.as_deref(), existing)?)
         }),
-        Entry::new(Needs::ADMINISTER, "role.drop", "Removes a role, from those who have it too.")
+        Signature::new(Needs::ADMINISTER, "role.drop", "Removes a role, from those who have it too.")
             .takes("name", Type::String)
             .may_take("ifExists", Type::Boolean)
             .does(|call| {
@@ -35,7 +37,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 let dropped = call.directory.drop_role(call.actor(), &name);
                 if_there(dropped, call.arguments.flag(1, false)?)
             }),
-        Entry::new(Needs::ADMINISTER, "role.rename", "Gives a role another name.")
+        Signature::new(Needs::ADMINISTER, "role.rename", "Gives a role another name.")
             .takes("name", Type::String)
             .takes("to", Type::String)
             .may_take("ifExists", Type::Boolean)
@@ -44,7 +46,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 let renamed = call.directory.rename_role(call.actor(), &name, &to);
                 if_there(renamed, call.arguments.flag(2, false)?)
             }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "role.grant",
             "Says what a role allows on a graph (`*`: every graph of the tenant), in place of what it allowed \
              there: read, read-past, write, schema, admin, audit, private.",
@@ -70,21 +72,21 @@ pub(super) fn entries() -> Vec<Entry> {
             "Takes actions from what roles allow on graphs.",
             Actions::without,
         ),
-        Entry::new(Needs::ADMINISTER, "role.assign", "Gives users roles.")
+        Signature::new(Needs::ADMINISTER, "role.assign", "Gives users roles.")
             .takes("role", Type::Any)
             .takes("user", Type::Any)
             .does(|call| {
                 let (roles, users) = (call.arguments.names(0)?, call.arguments.names(1)?);
                 Ok(call.directory.assign_all(call.actor(), &users, &roles)?)
             }),
-        Entry::new(Needs::ADMINISTER, "role.unassign", "Takes roles from users.")
+        Signature::new(Needs::ADMINISTER, "role.unassign", "Takes roles from users.")
             .takes("role", Type::Any)
             .takes("user", Type::Any)
             .does(|call| {
                 let (roles, users) = (call.arguments.names(0)?, call.arguments.names(1)?);
                 Ok(call.directory.unassign_all(call.actor(), &users, &roles)?)
             }),
-        Entry::new(Needs::INSPECT, "role.list", "The roles and what each allows on a graph.")
+        Signature::new(Needs::INSPECT, "role.list", "The roles and what each allows on a graph.")
             .gives("role", Type::String)
             .gives("graph", Type::String)
             .gives("actions", texts())
@@ -93,7 +95,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 let roles = call.directory.roles()?;
                 Ok(roles.into_iter().map(row).collect())
             }),
-        Entry::new(Needs::INSPECT,
+        Signature::new(Needs::INSPECT,
             "role.members",
             "The roles and who has them, one row for each; one without a member for a role that nobody has.",
         )
@@ -129,7 +131,7 @@ fn change(
     description: &'static str,
     how: fn(Actions, Actions) -> Actions,
 ) -> Entry {
-    Entry::new(Needs::ADMINISTER, name, description)
+    Signature::new(Needs::ADMINISTER, name, description)
         .takes("role", Type::Any)
         .takes("graph", Type::Any)
         .takes("actions", texts())

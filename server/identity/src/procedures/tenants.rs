@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_admission::Limits;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -10,6 +11,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
 use super::entry::{Entry, texts};
+use crate::ForUsers;
 use crate::{Call, Cap, Grant, TenantInfo};
 
 const CAP_UNITS_MAX: i64 = 1_000_000_000;
@@ -18,13 +20,13 @@ const CAP_SECONDS_MAX: i64 = 7 * 24 * 3_600;
 /// The procedures over tenants, and over what they and their users may take.
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(Needs::ADMINISTER, "tenant.create", "Makes a tenant without users and graphs.")
+        Signature::new(Needs::ADMINISTER, "tenant.create", "Makes a tenant without users and graphs.")
             .takes("name", Type::String)
             .does(|call| {
                 let name = call.arguments.text(0)?;
                 Ok(call.directory.create_tenant(call.actor(), &name)?)
             }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "tenant.drop",
             "Removes a tenant that has no users and graphs.",
         )
@@ -33,7 +35,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let name = call.arguments.text(0)?;
             Ok(call.directory.drop_tenant(call.actor(), &name)?)
         }),
-        Entry::new(Needs::INSPECT,
+        Signature::new(Needs::INSPECT,
             "tenant.list",
             "The tenants with their limits, users, graphs, and what others let them do.",
         )
@@ -48,7 +50,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let tenants = call.directory.tenants()?;
             Ok(tenants.into_iter().map(row).collect())
         }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "tenant.setLimits",
             "Says what the users of a tenant may take together: weight, concurrent, queued, timeMs, memoryBytes, \
              rows, unitsPerSecond, unitsBurst, viewBytes. What is not named stays; null takes a limit away.",
@@ -61,7 +63,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let limits = call.arguments.limits(1, limits)?;
             Ok(call.directory.limit_tenant(call.actor(), &name, &limits)?)
         }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.setLimits",
             "Says what a user may take of what the tenant may, as tenant.setLimits does.",
         )
@@ -76,7 +78,7 @@ pub(super) fn entries() -> Vec<Entry> {
             }
             Ok(call.directory.limit_user(call.actor(), &name, &limits)?)
         }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "tenant.cap",
             "Limits the request units of a tenant for so many seconds, in place of an earlier cap. Its other limits stay.",
         )
@@ -84,10 +86,10 @@ pub(super) fn entries() -> Vec<Entry> {
         .takes("unitsPerSecond", Type::Integer)
         .takes("seconds", Type::Integer)
         .does(cap),
-        Entry::new(Needs::ADMINISTER, "tenant.uncap", "Ends the cap of a tenant early.")
+        Signature::new(Needs::ADMINISTER, "tenant.uncap", "Ends the cap of a tenant early.")
             .takes("name", Type::String)
             .does(|call| Ok(call.directory.cap_tenant(call.actor(), &call.arguments.text(0)?, None)?)),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "tenant.shareQuota",
             "Has the users of a tenant count against the limits of the tenant `owner`, together with its users. With null, the \
              tenant's own limits count again.",
@@ -98,21 +100,21 @@ pub(super) fn entries() -> Vec<Entry> {
             let (name, owner) = (call.arguments.text(0)?, call.arguments.optional_text(1)?);
             Ok(call.directory.share_quota(call.actor(), &name, owner.as_deref())?)
         }),
-        Entry::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
+        Signature::new(Needs::ADMINISTER, "tenant.assignUser", "Moves a user to a tenant.")
             .takes("tenant", Type::String)
             .takes("user", Type::String)
             .does(|call| {
                 let (tenant, user) = (call.arguments.text(0)?, call.arguments.text(1)?);
                 Ok(call.directory.assign_user(call.actor(), &tenant, &user)?)
             }),
-        Entry::new(Needs::ADMINISTER, "tenant.assignGraph", "Gives a graph to a tenant.")
+        Signature::new(Needs::ADMINISTER, "tenant.assignGraph", "Gives a graph to a tenant.")
             .takes("tenant", Type::String)
             .takes("graph", Type::String)
             .does(|call| {
                 let (tenant, graph) = (call.arguments.text(0)?, call.graph(1)?);
                 Ok(call.directory.assign_graph(call.actor(), &tenant, &graph)?)
             }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "tenant.grant",
             "Says what the users of a tenant may do with a graph of another one, as far as their roles allow it, \
              in place of what was said before.",

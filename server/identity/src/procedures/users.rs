@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use retrograph_engine::Caller;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Right};
 use retrograph_engine::{QueryError, Refusal};
@@ -13,11 +14,12 @@ use retrograph_graph::value::Value;
 use super::entry::{Call, Entry, texts};
 use super::tenants::limits;
 use super::{CHANGE_PASSWORD, if_there};
+use crate::ForUsers;
 use crate::{DirectoryError, Secret, UserChanges, UserInfo};
 
 pub(super) fn entries() -> Vec<Entry> {
     vec![
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.create",
             "Makes a user; without a password they log in by API keys only. Of a user of the name it says what \
              happens: 'fail', 'keep' or 'replace'.",
@@ -40,7 +42,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 .directory
                 .make_user(call.actor(), &name, &user, existing)?)
         }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.alter",
             "Changes what is given of a user: the password, whether it is to be changed at the next login, whether \
              the user is suspended.",
@@ -62,7 +64,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let altered = call.directory.alter_user(call.actor(), &name, &changes);
             if_there(altered, arguments.flag(4, false)?)
         }),
-        Entry::new(Needs::ADMINISTER, "user.drop", "Removes a user with their API keys.")
+        Signature::new(Needs::ADMINISTER, "user.drop", "Removes a user with their API keys.")
             .takes("name", Type::String)
             .may_take("ifExists", Type::Boolean)
             .does(|call| {
@@ -70,7 +72,7 @@ pub(super) fn entries() -> Vec<Entry> {
                 let dropped = call.directory.drop_user(call.actor(), &name);
                 if_there(dropped, call.arguments.flag(1, false)?)
             }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.rename",
             "Gives a user another name. Who is logged in under the old one logs in again.",
         )
@@ -82,7 +84,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let renamed = call.directory.rename_user(call.actor(), &name, &to);
             if_there(renamed, call.arguments.flag(2, false)?)
         }),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.setPassword",
             "Sets the password of a user, to be changed at the next login unless said otherwise.",
         )
@@ -96,11 +98,11 @@ pub(super) fn entries() -> Vec<Entry> {
                 .directory
                 .set_password(call.actor(), &name, &password, must_change)?)
         }),
-        Entry::new(Needs::new(Right::Login, Effect::Administration), CHANGE_PASSWORD, "Changes the caller's own password.")
+        Signature::new(Needs::new(Right::Login, Effect::Administration), CHANGE_PASSWORD, "Changes the caller's own password.")
             .takes("old", Type::String)
             .takes("new", Type::String)
             .does(change_password),
-        Entry::new(Needs::ADMINISTER,
+        Signature::new(Needs::ADMINISTER,
             "user.suspend",
             "Forbids a user to log in and to do anything, or allows it again.",
         )
@@ -111,7 +113,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let name = call.arguments.text(0)?;
             Ok(call.directory.suspend(call.actor(), &name, suspended)?)
         }),
-        with_columns(Entry::new(Needs::INSPECT,
+        with_columns(Signature::new(Needs::INSPECT,
             "user.list",
             "The users with their roles.",
         ))
@@ -119,7 +121,7 @@ pub(super) fn entries() -> Vec<Entry> {
             let users = call.directory.users()?;
             Ok(users.into_iter().map(row).collect())
         }),
-        with_columns(Entry::new(Needs::LOGIN,
+        with_columns(Signature::new(Needs::LOGIN,
             "user.current",
             "The caller as user.list shows them; of somebody who is no user here, the name alone.",
         ))
@@ -137,7 +139,7 @@ pub(super) fn entries() -> Vec<Entry> {
             };
             Ok(vec![row])
         }),
-        Entry::new(Needs::LOGIN,
+        Signature::new(Needs::LOGIN,
             "user.grants",
             "What users are granted by their roles: the caller; for administrators, those that are named.",
         )
@@ -151,7 +153,7 @@ pub(super) fn entries() -> Vec<Entry> {
     ]
 }
 
-fn with_columns(entry: Entry) -> Entry {
+fn with_columns(entry: Signature) -> Signature {
     entry
         .gives("id", Type::String)
         .gives("name", Type::String)

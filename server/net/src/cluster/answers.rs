@@ -3,15 +3,15 @@
 use crate::identity::Access;
 use std::collections::BTreeSet;
 use std::str::FromStr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use retrograph_errors::chain;
+use retrograph_extension::Host;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
 use retrograph_identity::reset_password;
 use retrograph_members::{MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
-use retrograph_usage::{UsageError, UsageRecord};
 use tracing::{info, warn};
 
 use super::guards::listed;
@@ -62,21 +62,13 @@ impl Receive for Cluster {
                 cluster.database.take_statements(&question)?;
                 return Ok(bytes::Bytes::new());
             }
-            if topic == topic::BACKUP {
-                let repositories = cluster
-                    .database
-                    .repositories()
-                    .ok_or("this member is starting or stopping")?;
-                return Ok(repositories
-                    .answer(&question)
-                    .map_err(|error| chain(&*error))?
-                    .into());
-            }
-            if topic == topic::KEYRING {
-                return Ok(cluster
-                    .database
-                    .answer_about_keyring(from.0, &question)?
-                    .into());
+            let host = cluster.host();
+            if let Some(answer) = host
+                .as_ref()
+                .ok()
+                .and_then(|host| host.answer(&topic, from.0, &question))
+            {
+                return Ok(answer?.into());
             }
             if topic == topic::COPY {
                 let order = serde_json::from_slice(&question);
@@ -150,9 +142,11 @@ impl Receive for Cluster {
                 topic::RECALL,
                 topic::MOVE_GRAPH,
                 topic::RESET_PASSWORD,
-                topic::USAGE,
             ];
-            let topic = topics.into_iter().find(|known| *known == topic);
+            let topic = match topics.into_iter().find(|known| *known == topic) {
+                None => host?.leader_topics().find(|known| *known == topic),
+                known => known,
+            };
             let topic = topic.ok_or("this member does not know what it was asked")?;
             Ok(cluster.ask_leader(topic, question.to_owned())?.into())
         };
@@ -243,27 +237,25 @@ impl Cluster {
             }
             topic::MOVE_GRAPH => return self.order_move(question).map(|()| String::new()),
             topic::RESET_PASSWORD => return self.reset_password(question),
-            topic::USAGE => {
-                return self
-                    .store_usage(question)
-                    .map(|()| String::new())
-                    .map_err(|error| chain(&error));
-            }
             topic::TRANSFER => {
                 let to = member(question)?;
                 let transferred = self.database.try_transfer_leadership(to);
                 transferred.map_err(|error| format!("member {to} does not lead: {error}"))?;
                 Ok(())
             }
-            topic => return Err(format!("this member knows nothing of `{topic}`")),
+            topic => {
+                let answer = self
+                    .host()?
+                    .answer_as_leader(&self.database, topic, question);
+                return answer.ok_or_else(|| format!("this member knows nothing of `{topic}`"))?;
+            }
         };
         done.map(|()| String::new()).map_err(|error| chain(&error))
     }
 
-    fn store_usage(&self, batch: &str) -> Result<(), UsageError> {
-        let record = UsageRecord(&self.database);
-        self.wait_to_lead(&record.graph()?);
-        record.store(&serde_json::from_str(batch)?)
+    fn host(&self) -> Result<Arc<Host>, String> {
+        let host = self.host.get().and_then(Weak::upgrade);
+        host.ok_or_else(|| "this member is starting or stopping".to_owned())
     }
 
     /// Sets a password. Whoever can ask has the keys of a member, and so all data.

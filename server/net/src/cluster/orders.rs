@@ -6,6 +6,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use retrograph_errors::chain;
+use retrograph_extension::MemberLink;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_raft::{GroupId, MemberId};
@@ -86,12 +87,6 @@ impl Cluster {
         self.ask_leader(topic::DRAIN, question).map(drop)
     }
 
-    /// Has a batch of the usage record stored. Without a leader it fails at once, because it is tried again.
-    pub(crate) fn record_usage(&self, batch: String) -> Result<(), String> {
-        self.leading_member().ok_or("no member leads")?;
-        self.ask_leader(topic::USAGE, batch).map(drop)
-    }
-
     /// Has a member lead the cluster.
     pub(crate) fn transfer(&self, to: MemberId) -> Result<(), String> {
         self.peer(to)?;
@@ -123,30 +118,6 @@ impl Cluster {
             let answer = self.wait(PATIENCE, peer, answer);
             answer.is_ok_and(|answer| &answer[..] == b"true")
         })
-    }
-
-    /// Passes a question to the backups of another member. On a thread that may wait.
-    ///
-    /// # Errors
-    /// The member does not answer, or refuses.
-    pub fn ask_about_backup(&self, member: MemberId, question: Vec<u8>) -> Result<Vec<u8>, String> {
-        let peer = self.peer(member)?;
-        let answer = self.network.ask(&peer, topic::BACKUP, question.into());
-        self.wait(DIGEST_TIME, &peer, answer).map(Vec::from)
-    }
-
-    /// Passes a question about the keyring to another member. On a thread that may wait.
-    ///
-    /// # Errors
-    /// The member does not answer, or refuses.
-    pub fn ask_about_keyring(
-        &self,
-        member: MemberId,
-        question: Vec<u8>,
-    ) -> Result<Vec<u8>, String> {
-        let peer = self.peer(member)?;
-        let answer = self.network.ask(&peer, topic::KEYRING, question.into());
-        self.wait(ELECTION_TIME, &peer, answer).map(Vec::from)
     }
 
     /// Compares the copies of a graph, here or at the member that leads it if this one has no copy.
@@ -309,5 +280,29 @@ impl Cluster {
                 self.wait(ELECTION_TIME, &peer, answer).map(drop)
             }
         }
+    }
+}
+
+impl MemberLink for Cluster {
+    fn ask(
+        &self,
+        member: u64,
+        topic: &'static str,
+        question: Vec<u8>,
+        patience: Duration,
+    ) -> Result<Vec<u8>, String> {
+        let peer = self.peer(MemberId(member))?;
+        let answer = self.network.ask(&peer, topic, question.into());
+        self.wait(patience, &peer, answer).map(Vec::from)
+    }
+
+    /// Without a leader the question fails at once, because tasks ask again.
+    fn ask_leader(&self, topic: &'static str, question: String) -> Result<String, String> {
+        self.leading_member().ok_or("no member leads")?;
+        Self::ask_leader(self, topic, question)
+    }
+
+    fn wait_to_lead(&self, graph: &Arc<Graph>) {
+        Self::wait_to_lead(self, graph);
     }
 }

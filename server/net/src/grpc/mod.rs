@@ -15,6 +15,7 @@ mod api;
 pub(crate) mod caller;
 mod declarations;
 mod elements;
+pub mod extension;
 mod feed_scheduler;
 mod forwarded_answer;
 mod import_source;

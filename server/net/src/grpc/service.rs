@@ -23,7 +23,6 @@ use retrograph_members::MemberStream;
 use retrograph_proto::v1::admin_server::AdminServer;
 use retrograph_proto::v1::imports_server::ImportsServer;
 use retrograph_proto::v1::jobs_server::JobsServer;
-use retrograph_proto::v1::psi_server::PsiServer;
 use retrograph_proto::v1::query_server::QueryServer;
 use retrograph_proto::v1::schema_server::SchemaServer;
 use retrograph_proto::v1::tenants_server::TenantsServer;
@@ -43,10 +42,10 @@ use tracing::info;
 
 use super::api::Api;
 use super::caller::Session;
+use super::extension::{Calls, ExtensionService};
 use super::methods::Methods;
 use super::opaque::Opaque;
 use super::relay::{self, Introduction, Passed, Relay};
-use super::services::psi;
 use super::telemetry::Observed;
 use super::{limits, status};
 use crate::authorization::{Logins, authorization};
@@ -99,10 +98,10 @@ impl Options {
     }
 }
 
-type Called = http::Request<Body>;
-type Answered = http::Response<Body>;
+pub(super) type Called = http::Request<Body>;
+pub(super) type Answered = http::Response<Body>;
 type Answering = Pin<Box<dyn Future<Output = Answered> + Send>>;
-type Handler = Box<dyn Fn(Called) -> Answering + Send + Sync>;
+pub(super) type Handler = Box<dyn Fn(Called) -> Answering + Send + Sync>;
 
 /// What all gRPC connections share.
 pub(crate) struct Service {
@@ -167,10 +166,9 @@ impl Service {
             ImportsServer,
             TenantsServer
         );
-        put(
-            &mut handlers,
-            PsiServer::from_arc(Arc::clone(&api)).max_decoding_message_size(psi::REQUEST_BYTES_MAX),
-        );
+        for service in shared.host.services::<ExtensionService>() {
+            (service.0)(&mut handlers, Calls(Arc::clone(&api)));
+        }
         put(
             &mut handlers,
             HealthServer::new(HealthService::from_health_reporter(health.clone()))
@@ -307,7 +305,7 @@ impl Connection {
 }
 
 /// Has calls of a service answered by it.
-fn put<S>(handlers: &mut HashMap<&'static str, Handler>, service: S)
+pub(super) fn put<S>(handlers: &mut HashMap<&'static str, Handler>, service: S)
 where
     S: Handles<Called, Response = Answered, Error = Infallible>
         + NamedService

@@ -8,8 +8,8 @@ use hyper::StatusCode;
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH};
 use hyper::http::request::Parts;
-use retrograph_approvals::{Flag, flags_of};
 use retrograph_bolt::Failure;
+use retrograph_extension::FlagState;
 use retrograph_identity::DEFAULT_TENANT;
 use serde_json::{Value as Json, json};
 use sha2::{Digest as _, Sha256};
@@ -44,7 +44,8 @@ pub(super) async fn answer(
         }
     };
     let shared = Arc::clone(&connection.api.shared);
-    let flags = look_up(move || flags(&shared, &identity)).await?;
+    let wanted = key.clone().unwrap_or_default();
+    let flags = look_up(move || flags(&shared, &identity, &wanted)).await?;
     let Some(name) = name else {
         let evaluated = flags
             .iter()
@@ -86,7 +87,7 @@ fn with_api_key(headers: &HeaderMap) -> HeaderMap {
     headers
 }
 
-fn flags(shared: &Shared, identity: &Identity) -> Result<Vec<Flag>, Failure> {
+fn flags(shared: &Shared, identity: &Identity, key: &str) -> Result<Vec<FlagState>, Failure> {
     let flags = match (identity, identity.authorizer(&"system".into())) {
         (Identity::User { directory, .. }, Some(user)) => {
             let tenant = user
@@ -95,12 +96,12 @@ fn flags(shared: &Shared, identity: &Identity) -> Result<Vec<Flag>, Failure> {
                 .tenant;
             directory
                 .records()
-                .and_then(|records| flags_of(&records, &tenant))
+                .and_then(|records| shared.host.flags(&records, &tenant, key))
         }
         _ => shared
             .database
             .records()
-            .and_then(|records| flags_of(&records, DEFAULT_TENANT)),
+            .and_then(|records| shared.host.flags(&records, DEFAULT_TENANT, key)),
     };
     flags.map_err(|error| failures::of_query(&error, ""))
 }
@@ -125,21 +126,20 @@ fn targeting_key(body: &[u8]) -> Result<Option<String>, (&'static str, &'static 
     }
 }
 
-fn evaluate(flag: &Flag, key: Option<&str>) -> Result<Json, Json> {
-    if flag.is_split() && key.is_none() {
+fn evaluate(flag: &FlagState, key: Option<&str>) -> Result<Json, Json> {
+    if flag.is_split && key.is_none() {
         return Err(error(
             Some(&flag.name),
             "TARGETING_KEY_MISSING",
             "the flag is on for a percentage, so it needs a `targetingKey`",
         ));
     }
-    let is_on = flag.is_on_for(key.unwrap_or_default());
     Ok(json!({
         "key": &*flag.name,
-        "value": is_on,
-        "reason": if flag.is_split() { "SPLIT" } else { "STATIC" },
-        "variant": if is_on { "on" } else { "off" },
-        "metadata": {"percent": flag.percent, "version": flag.number},
+        "value": flag.is_on,
+        "reason": if flag.is_split { "SPLIT" } else { "STATIC" },
+        "variant": if flag.is_on { "on" } else { "off" },
+        "metadata": {"percent": flag.percent, "version": flag.version},
     }))
 }
 

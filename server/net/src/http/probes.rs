@@ -133,7 +133,14 @@ impl Probes {
                 metrics,
                 ..
             } = &**shared;
-            metrics.scrape(database, turns, traces, shared.cluster.as_deref(), open)
+            metrics.scrape(
+                database,
+                &shared.host,
+                turns,
+                traces,
+                shared.cluster.as_deref(),
+                open,
+            )
         });
         match scraped.await {
             Ok(metrics) => text(StatusCode::OK, metrics::CONTENT_TYPE, metrics),

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::exposition::{Exposition, Kind};
 use crate::cluster::Cluster;
+use retrograph_runtime::metrics::{Exposition, Kind};
 
 pub(super) fn write(out: &mut Exposition, cluster: &Cluster) {
     let leader = cluster.leading_member();

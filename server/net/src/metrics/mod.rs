@@ -4,31 +4,19 @@
 //! is when somebody asks: what nobody asks for costs nothing. No label holds what a user wrote, but for the
 //! names of graphs and tenants.
 
-mod backups;
-mod causes;
-mod cold;
-mod exposition;
 mod members;
-mod questions;
 mod requests;
 mod tenants;
-mod views;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
-pub use exposition::CONTENT_TYPE;
-use exposition::{Exposition, Kind};
 pub use requests::{End, Register, Requests};
-use retrograph_budgets::Budgets;
-use retrograph_copilot::Copilot;
-use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_insights::Causes;
+use retrograph_extension::Host;
+pub use retrograph_runtime::metrics::CONTENT_TYPE;
+use retrograph_runtime::metrics::{Exposition, Kind};
 use retrograph_server::{Database, GraphStatistics};
-use retrograph_usage::Sampler;
-use retrograph_views::Views;
-pub use tenants::{Tenant, Tenants};
+pub use tenants::Tenants;
 
 use crate::admission::AdmissionController;
 use crate::cluster::{Cluster, troubles};
@@ -40,13 +28,6 @@ pub struct Metrics {
     pub requests: Register,
     /// Logins that failed.
     pub failed_logins: AtomicU64,
-    /// The privacy budgets, which count their alerts.
-    pub budgets: Arc<Budgets>,
-    /// The sampler of receipts, which counts what it finds.
-    pub sampler: Sampler,
-    causes: Causes,
-    copilot: Arc<Copilot>,
-    views: Views,
     started: SystemTime,
 }
 
@@ -61,18 +42,8 @@ pub struct Open {
 
 impl Metrics {
     /// Nothing counted yet.
-    pub fn new(
-        budgets: Arc<Budgets>,
-        copilot: Arc<Copilot>,
-        views: Views,
-        sample_ratio: f64,
-    ) -> Self {
+    pub fn new() -> Self {
         Self {
-            sampler: Sampler::new(sample_ratio, MachineClock.now()),
-            causes: Causes::default(),
-            budgets,
-            copilot,
-            views,
             requests: Register::default(),
             failed_logins: AtomicU64::new(0),
             started: SystemTime::now(),
@@ -83,6 +54,7 @@ impl Metrics {
     pub fn scrape(
         &self,
         database: &Database,
+        host: &Host,
         turns: &AdmissionController,
         traces: &Traces,
         cluster: Option<&Cluster>,
@@ -91,15 +63,6 @@ impl Metrics {
         let mut out = Exposition::default();
         self.write_process(&mut out);
         self.requests.write(&mut out);
-        let help = "How often a privacy budget has reached this share, in per cent.";
-        let mut alerts = out.family(
-            "retrograph_privacy_budget_alerts_total",
-            Kind::Counter,
-            help,
-        );
-        for (level, count) in self.budgets.alerts() {
-            alerts.sample("", &[("level", &level.to_string())], count as f64);
-        }
         out.single(
             "retrograph_failed_logins_total",
             Kind::Counter,
@@ -116,19 +79,13 @@ database.residency_refusals() as f64,
         write_queries(&mut out, turns);
         write_traces(&mut out, traces);
         write_engine(&mut out, database);
-        questions::write(&mut out, &self.copilot.statistics());
-        views::write(&mut out, &self.views);
         write_storage(&mut out, database);
-        causes::write(&mut out, database, &self.causes, &self.sampler);
-        if let Some(statistics) = database
-            .repositories()
-            .and_then(|repositories| repositories.statistics())
-        {
-            backups::write(&mut out, &statistics);
+        let help = "The rounds of a background task that have failed.";
+        let mut family = out.family("retrograph_task_failures_total", Kind::Counter, help);
+        for (task, failures) in database.tasks().failures() {
+            family.sample("", &[("task", task)], failures as f64);
         }
-        if let Ok(tier) = database.cold_tier() {
-            cold::write(&mut out, &tier.statistics());
-        }
+        host.write_metrics(database, &mut out);
         if let Some(cluster) = cluster {
             members::write(&mut out, cluster);
         }

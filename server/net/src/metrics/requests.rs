@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use retrograph_errors::{Class, ErrorCode};
 
-use super::exposition::{Exposition, Kind};
+use retrograph_runtime::metrics::{Exposition, Kind};
 
 /// Upper bounds of times, in microseconds: from what a cached point read takes to what nobody waits for.
 const BOUNDS_US: [u64; 12] = [

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::RwLock;
 use retrograph_admission::{Fairness, Load, Units};
 
-use super::exposition::{Exposition, Kind};
+use retrograph_runtime::metrics::{Exposition, Kind};
 
 /// How many tenants are told by name.
 const NAMED_MAX: usize = 200;
@@ -24,12 +24,6 @@ pub struct Tenant {
     pub failed: AtomicU64,
     /// Those that were turned away.
     pub rejected: AtomicU64,
-    /// Elements of private set intersections that were evaluated for it.
-    pub psi_evaluated: AtomicU64,
-    /// Those that it was told to send again later.
-    pub psi_deferred: AtomicU64,
-    /// The batches in which they were evaluated.
-    pub psi_batches: AtomicU64,
     /// Thousandths of request units.
     milliunits: AtomicU64,
 }
@@ -99,7 +93,6 @@ impl Tenants {
             let units = Units(tenant.milliunits.load(Ordering::Relaxed));
             family.sample("", &[("tenant", name)], units.as_f64());
         }
-        write_psi(out, &all);
         let mut of_loads = |metric, kind, help, which: fn(&Load) -> f64| {
             let mut family = out.family(metric, kind, help);
             for (name, _) in &all {
@@ -158,45 +151,6 @@ impl Tenants {
             "The Gini coefficient of the service ratios of the tenants that had demand.",
             fairness.gini(),
         );
-    }
-}
-
-/// Writes the tenants that have asked for a private set intersection.
-fn write_psi(out: &mut Exposition, all: &[(&str, &Tenant)]) {
-    let read = |tenant: &Tenant| {
-        [
-            &tenant.psi_evaluated,
-            &tenant.psi_deferred,
-            &tenant.psi_batches,
-        ]
-        .map(|count| count.load(Ordering::Relaxed))
-    };
-    let asking = Vec::from_iter(
-        all.iter()
-            .map(|(name, tenant)| (*name, read(tenant)))
-            .filter(|(_, counts)| *counts != [0; 3]),
-    );
-    let help = "Elements that a tenant has sent for private set intersection, by whether they were evaluated or deferred.";
-    let mut family = out.family("retrograph_psi_elements_total", Kind::Counter, help);
-    for (name, [evaluated, deferred, _]) in &asking {
-        family.sample(
-            "",
-            &[("tenant", name), ("end", "evaluated")],
-            *evaluated as f64,
-        );
-        family.sample(
-            "",
-            &[("tenant", name), ("end", "deferred")],
-            *deferred as f64,
-        );
-    }
-    let mut family = out.family(
-        "retrograph_psi_batches_total",
-        Kind::Counter,
-        "Batches in which the elements of a tenant were evaluated.",
-    );
-    for (name, [.., batches]) in &asking {
-        family.sample("", &[("tenant", name)], *batches as f64);
     }
 }
 

@@ -15,6 +15,7 @@ use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::SpanData;
 use retrograph_errors::chain;
+use retrograph_runtime::Backoff;
 use tonic::metadata::{AsciiMetadataKey, AsciiMetadataValue, MetadataMap};
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 use tonic::{Code, Request, Status};
@@ -26,7 +27,10 @@ const TIME_MAX: Duration = Duration::from_secs(10);
 /// How often a batch is sent again that could not be taken, and how long is waited before the first time; then twice
 /// as long each.
 const REPEATS: u32 = 3;
-const PAUSE: Duration = Duration::from_millis(200);
+const PAUSES: Backoff = Backoff {
+    first: Duration::from_millis(200),
+    max: Duration::from_secs(2),
+};
 
 /// Traces cannot be told to a collector.
 #[derive(Debug, thiserror::Error)]
@@ -109,7 +113,7 @@ impl Exporter {
                 }
                 Err(status) => status,
             };
-            let pause = PAUSE * 2_u32.pow(repeats);
+            let pause = PAUSES.pause(repeats + 1);
             let is_late = began.elapsed() + pause >= self.time_max;
             if repeats == REPEATS || is_late || !may_pass(status.code()) {
                 return Err(status);

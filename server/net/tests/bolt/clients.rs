@@ -7,7 +7,7 @@ use retrograph_bolt::message::request::{
 use retrograph_bolt::value::{Map, map};
 use retrograph_bolt::{Value, Version};
 
-use crate::fixture::{Client, Fixture, bolt, run};
+use crate::fixture::{Client, Fixture, run};
 
 /// The form that the drivers of all languages read: `Neo4j/`, numbers with points, then letters, digits, points and
 /// hyphens.

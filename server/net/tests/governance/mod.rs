@@ -24,7 +24,7 @@ fn server() -> (Fixture, User) {
                 ("aud", "reader"),
             ],
         );
-        options.usage.interval = Duration::from_millis(50);
+        options.extensions = crate::fixture::extensions(Duration::from_millis(50));
     });
     let mut root = User::of(&fixture, "root");
     root.does(&["REVOKE ROLE reader FROM ana, ben, aud"]);

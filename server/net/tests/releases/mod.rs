@@ -24,13 +24,12 @@ const GRAPHS: &str = "SHOW DATABASES YIELD name WHERE name <> 'system' RETURN na
 /// A server whose graph `blue` has [`ITEMS`] and the alias `shop`, with the administrator and `ana`, who is a `clerk` there.
 fn server() -> (Fixture, User, User) {
     let fixture = Fixture::with_database(|database, options| {
-        let directory = ask_users(
+        ask_users(
             database,
             options,
             PASSWORD,
             &[("root", "admin"), ("ana", "reader")],
         );
-        retrograph_release::attach(database, Some(&directory));
         let hour = Duration::from_secs(3_600);
         options.http.listen = Some("127.0.0.1:0".parse().unwrap());
         options.http.console = Some(ConsoleOptions {

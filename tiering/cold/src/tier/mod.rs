@@ -1,6 +1,6 @@
 //! The cold tier of a graph: Parquet files in an object store, which the graph reads as if their rows were its own.
 //!
-//! A [`ColdStore`] reads the files for a graph, and a [`Mover`] writes them. [`Tiering`] gives both to a database.
+//! A [`ColdStore`] reads the files for a graph, and a [`Mover`] writes them. [`Feature`] gives both to a database.
 //! `docs/internals/cold-tier.md` describes the design.
 
 mod cache;
@@ -9,11 +9,12 @@ mod decode;
 mod encode;
 mod footer;
 mod holders;
+mod metrics;
 mod mover;
 mod procedures;
 mod service;
 mod store;
 
 pub use mover::{Moved, Mover, TierError};
-pub use service::{Service, Tiering};
+pub use service::Feature;
 pub use store::{CacheSettings, ColdStore};

@@ -1,24 +1,25 @@
 //! Moves the history of a database's graphs as their retention says: on request, and in a server by itself.
 
 use std::collections::HashMap;
-use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use std::{fs, io};
 
 use parking_lot::Mutex;
 use retrograph_errors::chain;
+use retrograph_extension::{Extension, Registry, Schedule};
 use retrograph_graph::cold::Tiers;
 use retrograph_graph::ids::{SystemTime, Version};
-use retrograph_graph::{CommitError, Graph, background};
-use retrograph_server::{COLD_FOLDER, Database, DatabaseError, TierPolicy};
+use retrograph_graph::{CommitError, Graph};
+use retrograph_objects::Credentials;
+use retrograph_server::{COLD_FOLDER, ColdTier, Database, DatabaseError, TierPolicy};
 use tracing::{info, warn};
 
 use super::mover::{Moved, Mover, TierError};
-use super::procedures;
-use super::store::ColdStore;
+use super::store::{CacheSettings, ColdStore};
+use super::{metrics, procedures};
 
 /// A server moves the boundary once it lags by this part of the hot period. A file of history spans at most this part of the
 /// whole period, unless one step has written it.
@@ -52,7 +53,8 @@ pub struct Tiering {
 impl Tiering {
     /// Lets a database read cold files, and registers the procedures `tier.*`. A file that no graph needs any more is deleted
     /// once `delete_after` has passed.
-    pub fn attach(database: &Arc<Database>, store: ColdStore, delete_after: Duration) -> Arc<Self> {
+    fn attach(registry: &Registry<'_>, store: ColdStore, delete_after: Duration) -> Arc<Self> {
+        let database = registry.database();
         let tiering = Arc::new(Self {
             database: Arc::downgrade(database),
             store: Arc::new(store),
@@ -61,7 +63,7 @@ impl Tiering {
             work: Mutex::default(),
         });
         database.use_cold_tier(Arc::<ColdStore>::clone(&tiering.store));
-        procedures::register(database, &tiering);
+        procedures::register(registry, &tiering);
         tiering
     }
 
@@ -226,45 +228,39 @@ fn between(graph: &Graph, first: Version, last: Version) -> Result<Duration, Tie
     Ok(Duration::from_micros(micros.try_into().unwrap_or(0)))
 }
 
-/// The thread with which a server moves history by itself. It ends when this is dropped.
-pub struct Service {
-    is_stopped: Arc<AtomicBool>,
-    thread: Option<JoinHandle<()>>,
+/// How long a stop waits for a store that is silent.
+const STOP_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Cold history: the procedures `tier.*` and, in a server, the task that moves history by itself.
+pub struct Feature {
+    /// The credentials of the stores.
+    pub credentials: Credentials,
+    /// A file with further credentials, which is read anew when it changes.
+    pub credentials_file: Option<PathBuf>,
+    /// The cache of cold rows.
+    pub cache: CacheSettings,
+    /// How long a file stays in the store after its graph has ceased to name it.
+    pub delete_after: Duration,
+    /// How often a server looks for history to move.
+    pub interval: Duration,
 }
 
-impl Service {
-    /// Looks for work at once, and then after each interval.
-    ///
-    /// # Errors
-    /// The thread cannot be started.
-    pub fn start(tiering: Arc<Tiering>, interval: Duration) -> io::Result<Self> {
-        let is_stopped = Arc::new(AtomicBool::new(false));
-        let stop = Arc::clone(&is_stopped);
-        let thread = background::start("retrograph-tier", move || {
-            let go_on = || !stop.load(Ordering::Relaxed);
-            while go_on() {
-                if let Err(error) = tiering.round(&go_on) {
-                    warn!(
-                        cause = chain(&error),
-                        "the cold files of this database cannot be looked after"
-                    );
-                }
-                std::thread::park_timeout(interval);
-            }
-        })?;
-        Ok(Self {
-            is_stopped,
-            thread: Some(thread),
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        let database = registry.database();
+        let store = ColdStore::new(self.credentials.clone(), self.cache)
+            .with_credentials_file(self.credentials_file.clone())
+            .with_copies(database.path().join(COLD_FOLDER));
+        let tiering = Tiering::attach(registry, store, self.delete_after);
+        let store = Arc::clone(&tiering.store);
+        registry.metrics(move |_, out| metrics::write(out, &store.statistics()));
+        let schedule = Schedule::every("tier", self.interval)
+            .first_after(Duration::ZERO)
+            .left_after(STOP_PATIENCE)
+            .warns("the cold files of this database cannot be looked after");
+        registry.task(schedule, move |_, round| {
+            let done = tiering.round(&|| !round.is_stopping());
+            done.map_err(|error| chain(&error))
         })
-    }
-}
-
-impl Drop for Service {
-    fn drop(&mut self) {
-        self.is_stopped.store(true, Ordering::Relaxed);
-        if let Some(thread) = self.thread.take() {
-            thread.thread().unpark();
-            background::join_or_leave([thread]);
-        }
     }
 }

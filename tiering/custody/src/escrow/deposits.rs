@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use retrograph_approvals::{in_person, reason};
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_escrow::{Envelope, PublicKey};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Principal, Record, Records, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Principal, Record, Records, Rows};
 
 use super::{TAKING_PART, bytes, public_key, receipted, step};
 use crate::OMBUDSPERSON;
@@ -32,22 +33,22 @@ pub fn deposit_activity(id: &str, commitment: &[u8; 32]) -> String {
 }
 
 pub(super) fn entries() -> Vec<Entry> {
-    let enrol = Entry::new(
+    let enrol = Signature::new(
         TAKING_PART,
         "escrow.enrol",
         "Makes the caller a custodian with a public `key`. Earlier deposits stay sealed to the key of their time.",
     );
-    let deposit = Entry::new(
+    let deposit = Signature::new(
         TAKING_PART,
         "escrow.deposit",
         "Keeps an `envelope` that the client has sealed to two custodians. The receipt proves what was deposited.",
     );
-    let custodians = Entry::new(
+    let custodians = Signature::new(
         Needs::LOGIN,
         "escrow.custodians",
         "The custodians of the caller's tenant, with their public keys: all, or the one with a `name`.",
     );
-    let list = Entry::new(
+    let list = Signature::new(
         Needs::LOGIN,
         "escrow.list",
         "The deposits that the caller has made or keeps. Ombudspersons and auditors see those of their tenant.",

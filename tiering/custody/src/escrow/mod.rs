@@ -13,6 +13,7 @@
 mod deposits;
 mod releases;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, QueryError, Right};
 use retrograph_escrow::PublicKey;
@@ -34,8 +35,8 @@ pub(crate) fn entries() -> Vec<Entry> {
 }
 
 /// Adds the columns of [`step`].
-fn receipted(entry: Entry) -> Entry {
-    entry
+fn receipted(signature: Signature) -> Signature {
+    signature
         .gives("version", Type::Integer)
         .gives("receipt", Type::Any)
 }

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use retrograph_approvals::{Approval, Request, in_person, reason};
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, Parameters, QueryError};
 use retrograph_escrow::{Envelope, PublicKey, SHARE_BYTES};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Principal, Record, Records, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Principal, Record, Records, Rows};
 
 use super::{TAKING_PART, bytes, public_key, receipted, step};
 use crate::OMBUDSPERSON;
@@ -16,27 +17,27 @@ use crate::procedure::{failed, list_of, refused, texts_type};
 const KIND: &str = "escrow.release";
 
 pub(super) fn entries() -> Vec<Entry> {
-    let request = Entry::new(
+    let request = Signature::new(
         TAKING_PART,
         "escrow.request",
         "Asks an ombudsperson to approve the release of a `deposit` to the holder of a public `key`. It expires after `days`, or a week.",
     );
-    let requests = Entry::new(
+    let requests = Signature::new(
         Needs::LOGIN,
         "escrow.requests",
         "The requests that the caller has made, or for which the caller is a custodian, the latest first.",
     );
-    let share = Entry::new(
+    let share = Signature::new(
         Needs::LOGIN,
         "escrow.share",
         "For a custodian, their sealed share of the deposit of an approved `request`, and the key to pass it on to.",
     );
-    let unlock = Entry::new(
+    let unlock = Signature::new(
         TAKING_PART,
         "escrow.unlock",
         "Records the `share` that a custodian has sealed to the key of an approved `request`.",
     );
-    let release = Entry::new(
+    let release = Signature::new(
         TAKING_PART,
         KIND,
         "Gives the requester the envelope and both shares of an approved `request`, once. It refuses if the shares are not for the public `key`.",

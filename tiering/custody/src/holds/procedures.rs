@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_approvals::{Approval, Request};
+use retrograph_engine::functions::Signature;
 use retrograph_engine::functions::{instant_named, version_named};
 use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
@@ -11,7 +12,7 @@ use retrograph_errors::chain;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{CommitError, Graph, GraphError};
-use retrograph_identity::{Entry, Rows};
+use retrograph_identity::{Entry, ForUsers, Rows};
 use retrograph_server::{Database, Record};
 use tracing::warn;
 
@@ -311,7 +312,7 @@ pub(crate) fn release_entry(custody: &Arc<Custody>) -> Entry {
     let custody = Arc::clone(custody);
     let description = "Asks an ombudsperson to approve the release of a legal hold, for a `reason`. Called again after the approval, it \
                        releases the hold.";
-    Entry::new(Needs::ADMINISTER, RELEASE, description)
+    Signature::new(Needs::ADMINISTER, RELEASE, description)
         .takes("id", Type::String)
         .may_take("reason", Type::String)
         .gives("state", Type::String)

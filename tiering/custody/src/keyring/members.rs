@@ -2,12 +2,20 @@
 
 use std::thread;
 
+use std::time::Duration;
+
 use retrograph_keyring::Keyring;
 use retrograph_server::{Database, KeyringError, Record};
 use serde::{Deserialize, Serialize};
 
 use super::{backup, holders, settings, text_of};
 use crate::Custody;
+
+/// The topic of the questions that members have for each other about the keyring.
+pub(crate) const TOPIC: &str = "keyring";
+
+/// How long another member may take over an answer.
+const ANSWER_TIME: Duration = Duration::from_secs(5);
 
 /// A keyring is sent in pieces of so many bytes, because the messages between members are limited.
 const PIECE_BYTES: usize = 4 << 20;
@@ -29,11 +37,12 @@ pub(crate) struct Settled {
 }
 
 fn ask(custody: &Custody, member: u64, question: &Question) -> Result<Vec<u8>, String> {
-    let (_, ask) = custody
-        .member
+    let members = custody
+        .members
         .as_ref()
         .ok_or("it is not part of this database any more")?;
-    ask(member, serde_json::to_vec(question).map_err(text_of)?)
+    let question = serde_json::to_vec(question).map_err(text_of)?;
+    members.ask(member, TOPIC, question, ANSWER_TIME)
 }
 
 /// Answers another member.

@@ -22,7 +22,7 @@ use retrograph_keyring::KeyRange;
 use retrograph_server::{Database, KeyringError, Record, Records};
 
 pub(crate) use self::backup::Probes;
-pub(crate) use self::members::{Settled, answer, settle_all};
+pub(crate) use self::members::{Settled, TOPIC, answer, settle_all};
 pub(crate) use self::procedures::procedures;
 use crate::custody::{has_records, own};
 use crate::procedure::{failed, int, refused};

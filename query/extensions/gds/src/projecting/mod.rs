@@ -57,7 +57,8 @@ pub(crate) fn register(registry: &Registry<'_>) {
         aggregate::project,
     );
     registry
-        .database
+        .host
+        .database()
         .engine()
         .register_rewriter(Arc::new(aggregate::Collector));
 }

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use retrograph_approvals::{Request, reason, take};
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, Parameters, QueryError, Right};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Action, Call, Entry, Principal, Records, UserAuthorizer};
+use retrograph_identity::{Action, Call, Entry, ForUsers, Principal, Records, UserAuthorizer};
 use retrograph_privacy::Cost;
 
 use crate::budget::Budget;
@@ -19,7 +20,7 @@ const APPEAL: &str = "privacy.appeal";
 const REOPEN: &str = "privacy.reopen";
 
 pub(crate) fn entries() -> Vec<Entry> {
-    let appeal = Entry::new(
+    let appeal = Signature::new(
         Needs::new(Right::Login, Effect::Administration),
         APPEAL,
         "Asks for more privacy budget in the current period. Once approved, it is added when a query first needs it.",
@@ -28,7 +29,7 @@ pub(crate) fn entries() -> Vec<Entry> {
         .takes("graph", Type::String)
         .takes("epsilon", Type::Any)
         .takes("reason", Type::String);
-    let reopen = Entry::new(
+    let reopen = Signature::new(
         Needs::ADMINISTER,
         REOPEN,
         "Reopens the budgets of a graph after a restore. The first call asks `role`, by default `auditor`, for approval; a call after the approval reopens them.",

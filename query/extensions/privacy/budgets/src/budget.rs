@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
-use retrograph_identity::{Call, Entry, Record, Records};
+use retrograph_identity::{Call, Entry, ForUsers, Record, Records};
 use retrograph_privacy::Cost;
 
 use crate::dataset::Dataset;
@@ -100,7 +101,7 @@ impl Budget {
 }
 
 pub(crate) fn entry() -> Entry {
-    Entry::new(
+    Signature::new(
         Needs::ADMINISTER,
         "privacy.setBudget",
         "Sets the budget of a 'tenant' or an 'analyst' ('*' for each one) on a graph: epsilon, delta, k, period, coolingDays \

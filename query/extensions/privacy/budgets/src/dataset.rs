@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{AsOf, Collected, Needs, Output, Parameters, QueryError, RunOptions};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Directory, Entry, Record, Records};
+use retrograph_identity::{Call, Directory, Entry, ForUsers, Record, Records};
 use retrograph_privacy::Model;
 use retrograph_server::{Database, read_parameters, write_parameters};
 
@@ -107,12 +108,12 @@ pub(crate) fn declaration(record: &Record) -> Parameters {
 }
 
 pub(crate) fn entries() -> Vec<Entry> {
-    let declare = Entry::new(
+    let declare = Signature::new(
         Needs::ADMINISTER,
         "privacy.declare",
         "Declares the privacy model of a graph for its future releases: unit, owns, public, rowsPerUnit, groupsPerUnit, bounds and keys.",
     );
-    let release = Entry::new(
+    let release = Signature::new(
         Needs::ADMINISTER,
         "privacy.release",
         "Opens a version of a graph, by default the latest, to private queries, after checking it against the model.",

@@ -27,10 +27,11 @@ mod query;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use retrograph_engine::{Engine, QueryError, RuntimeError};
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::{Exposition, Extension, Kind, Registry};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Authenticator, Record};
-use retrograph_privacy::{Accountant, Cost, PrivateRewriter};
+use retrograph_identity::Record;
+use retrograph_privacy::{Accountant, BasicComposition, Cost, PrivateRewriter};
 
 pub use budget::{budget_record, budget_settings};
 
@@ -38,43 +39,55 @@ pub use budget::{budget_record, budget_settings};
 const ALERT_LEVELS: [u64; 3] = [50, 80, 100];
 
 /// The privacy budgets of a server.
-pub struct Budgets {
+struct Budgets {
     accountant: Box<dyn Accountant>,
     /// How often an account has reached each level.
     alerts: [AtomicU64; 3],
 }
 
 impl Budgets {
-    /// Budgets whose spends add up as the accountant says.
-    pub fn new(accountant: impl Accountant + 'static) -> Arc<Self> {
-        Arc::new(Self {
-            accountant: Box::new(accountant),
-            alerts: Default::default(),
-        })
-    }
-
-    /// Gives an engine private queries and the procedures `privacy.*`.
-    pub fn register(self: &Arc<Self>, engine: &Engine, authenticator: &Arc<Authenticator>) {
-        let mut entries = vec![
-            budget::entry(),
-            query::entry(Arc::clone(self)),
-            listing::budgets(Arc::clone(self)),
-            listing::releases(),
-        ];
-        entries.extend(dataset::entries().into_iter().chain(appeals::entries()));
-        for entry in entries {
-            engine.register_procedure(entry.procedure(authenticator));
+    fn write_metrics(&self, out: &mut Exposition) {
+        let help = "How often a privacy budget has reached this share, in per cent.";
+        let mut family = out.family(
+            "retrograph_privacy_budget_alerts_total",
+            Kind::Counter,
+            help,
+        );
+        for (level, count) in ALERT_LEVELS.iter().zip(&self.alerts) {
+            family.sample(
+                "",
+                &[("level", &level.to_string())],
+                count.load(Ordering::Relaxed) as f64,
+            );
         }
-        engine.register_rewriter(Arc::new(PrivateRewriter));
     }
+}
 
-    /// Each alert level in per cent, with how often an account has reached it on this member since its start.
-    pub fn alerts(&self) -> impl Iterator<Item = (u64, u64)> {
-        ALERT_LEVELS.into_iter().zip(
-            self.alerts
-                .iter()
-                .map(|count| count.load(Ordering::Relaxed)),
-        )
+/// Private queries and the procedures `privacy.*`.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        let budgets = Arc::new(Budgets {
+            accountant: Box::new(BasicComposition),
+            alerts: Default::default(),
+        });
+        registry.procedures_for_users([
+            budget::entry(),
+            query::entry(Arc::clone(&budgets)),
+            listing::budgets(Arc::clone(&budgets)),
+            listing::releases(),
+        ]);
+        registry.procedures_for_users(dataset::entries());
+        registry.procedures_for_users(appeals::entries());
+        if registry.authenticator().is_some() {
+            registry
+                .database()
+                .engine()
+                .register_rewriter(Arc::new(PrivateRewriter));
+        }
+        registry.metrics(move |_, out| budgets.write_metrics(out));
+        Ok(())
     }
 }
 

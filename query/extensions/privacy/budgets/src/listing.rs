@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Record, Records, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Record, Records, Rows};
 
 use crate::account::Account;
 use crate::appeals::dataset_for;
@@ -39,7 +40,7 @@ const COLUMNS: [(&str, Type); 18] = [
 
 pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
     let description = "The privacy budgets of the caller and their tenant. Auditors also see those of their tenant's analysts, and administrators all.";
-    let entry = Entry::new(Needs::LOGIN, "privacy.budgets", description);
+    let entry = Signature::new(Needs::LOGIN, "privacy.budgets", description);
     let entry = COLUMNS
         .into_iter()
         .fold(entry, |entry, (name, kind)| entry.gives(name, kind));
@@ -159,7 +160,7 @@ fn row(dataset: &Record, account: &Account, is_frozen: bool) -> Vec<Value> {
 
 pub(crate) fn releases() -> Entry {
     let description = "The releases that private queries on a graph can read, the latest first, each with its model. It needs the action `private`.";
-    Entry::new(Needs::LOGIN, "privacy.releases", description)
+    Signature::new(Needs::LOGIN, "privacy.releases", description)
         .takes("graph", Type::String)
         .gives("name", Type::String)
         .gives("version", Type::Integer)

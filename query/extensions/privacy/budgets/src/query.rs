@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use retrograph_cypher::Detail;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{
     AsOf, Authorizer, Control, Effect, Needs, PRIVATE_QUERY, Parameters, QueryError, Refusal,
@@ -10,7 +11,7 @@ use retrograph_engine::{
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, PrivateView, Record, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, PrivateView, Record, Rows};
 use retrograph_privacy::{Mechanism, Plan, Totals};
 use retrograph_server::{read_parameters, write_parameters};
 use sha2::{Digest, Sha256};
@@ -25,7 +26,7 @@ const CHECK_ROWS: usize = 4_096;
 
 pub(crate) fn entry(budgets: Arc<Budgets>) -> Entry {
     // The body requires the action `private`. Read mode allows the record of the spend.
-    Entry::new(
+    Signature::new(
         Needs::new(Right::Login, Effect::Record),
         PRIVATE_QUERY,
         "Answers a query that begins with PRIVATE. It cannot be called directly.",

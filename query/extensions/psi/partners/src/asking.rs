@@ -1,11 +1,12 @@
 //! The asker's side, where its set comes from a graph of this server. `retrograph psi run` calls these procedures, and
 //! talks to the responder itself, so the server opens no connection to a partner.
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, QueryError, Right};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Action, Call, Entry, UserAuthorizer};
+use retrograph_identity::{Action, Call, Entry, ForUsers, UserAuthorizer};
 use retrograph_ledger::sha256;
 use retrograph_psi::{Question, Reply, Signed, Statement as _};
 
@@ -19,7 +20,7 @@ const TAKING_PART: Needs = Needs::new(Right::Login, Effect::Administration);
 const PEER_BYTES_MAX: usize = 300;
 
 pub(crate) fn entries() -> Vec<Entry> {
-    let begin = Entry::new(
+    let begin = Signature::new(
         TAKING_PART,
         "psi.begin",
         "Records that the caller asks a `peer` about a set from a `graph`, and signs the `question`. `retrograph psi run` calls it.",
@@ -28,7 +29,7 @@ pub(crate) fn entries() -> Vec<Entry> {
         .takes("graph", Type::String)
         .takes("peer", Type::String)
         .takes("question", Type::String);
-    let finish = Entry::new(
+    let finish = Signature::new(
         TAKING_PART,
         "psi.finish",
         "Records the end of the caller's `run` with the responder's commitment and receipt, and returns the receipt of this side.",

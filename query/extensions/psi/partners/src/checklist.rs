@@ -1,11 +1,12 @@
 //! The settings and evidence that a privacy review of an offer needs, and the sign-off of that review.
 
 use retrograph_approvals::{Request, decisions, flag_in_force, reason};
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, Parameters, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Records};
+use retrograph_identity::{Call, Entry, ForUsers, Records};
 
 use crate::FLAG;
 use crate::access::oversees_offer;
@@ -26,7 +27,7 @@ const FAIL: &str = "fail";
 type Check = (&'static str, &'static str, String);
 
 pub(crate) fn entries(has_tls: bool) -> Vec<Entry> {
-    let checklist = Entry::new(
+    let checklist = Signature::new(
         Needs::LOGIN,
         "psi.checklist",
         "The settings and evidence that a privacy review needs, for one offer or all. For administrators, and auditors of the graph's tenant.",
@@ -58,7 +59,7 @@ pub(crate) fn entries(has_tls: bool) -> Vec<Entry> {
         }
         Ok(rows)
     });
-    let request = Entry::new(
+    let request = Signature::new(
         Needs::ADMINISTER,
         SIGN_OFF,
         "Asks a user with a `role` to sign off the privacy review of an offer. The request holds the checklist as it is now.",

@@ -1,11 +1,12 @@
 //! The records of runs on either side, their listing and their receipts.
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Directory, Entry, Principal, Record, Records};
+use retrograph_identity::{Call, Directory, Entry, ForUsers, Principal, Record, Records};
 use retrograph_psi::{Question, Signed};
 
 use crate::access::oversees;
@@ -107,7 +108,7 @@ pub(crate) fn entries() -> Vec<Entry> {
     ];
     let description = "The runs of private set intersection, the latest first. Users see their own, auditors those of their tenant, and administrators all.";
     let runs = TEXTS.iter().fold(
-        Entry::new(Needs::LOGIN, "psi.runs", description),
+        Signature::new(Needs::LOGIN, "psi.runs", description),
         |entry, (column, _)| entry.gives(column, Type::String),
     );
     let runs = runs
@@ -133,7 +134,7 @@ pub(crate) fn entries() -> Vec<Entry> {
             .map(row)
             .collect())
         });
-    let receipts = Entry::new(
+    let receipts = Signature::new(
         Needs::LOGIN,
         "psi.receipt",
         "The receipt of a run that has ended, for those whom psi.runs shows it.",

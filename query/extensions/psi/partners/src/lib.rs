@@ -9,7 +9,7 @@
 //!           revision, rights, version, attempt, charged})
 //! ```
 //!
-//! An *offer* lets the users of one partner tenant ask about the result of a query. A [`Run`] is one call of such a user.
+//! An *offer* lets the users of one partner tenant ask about the result of a query. A *run* is one call of such a user.
 //! It reserves its elements in a durable commit before anything is evaluated, and returns the unused ones in a second
 //! commit, whose commit receipt is the receipt of the run. Requests in between write nothing.
 
@@ -17,11 +17,13 @@ mod access;
 mod asking;
 mod checklist;
 mod history;
+mod metrics;
 mod offer;
 mod offering;
 mod opening;
 mod quota;
 mod run;
+mod service;
 mod sets;
 mod source;
 
@@ -29,51 +31,53 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use retrograph_engine::{Engine, QueryError, RuntimeError};
+use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
+use retrograph_extension::{Extension, Registry};
 use retrograph_graph::value::Value;
-use retrograph_identity::Authenticator;
 use retrograph_psi::{Planner, PlannerSettings, PsiError, Signed, Statement};
 use retrograph_server::Database;
-
-pub use opening::{Opened, Opening};
-pub use run::{Run, Step};
 
 /// The flag that must be on for both tenants.
 const FLAG: &str = "psi";
 
 /// What the runs of one member share.
-pub struct Partners {
+struct Partners {
     planner: Arc<Planner>,
     sets: sets::WarmSets,
     /// The number of open runs of each tenant.
     open: Mutex<HashMap<Arc<str>, usize>>,
-    has_tls: bool,
+    counts: metrics::Counts,
 }
 
-impl Partners {
-    /// `has_tls` tells the checklist whether the server encrypts its connections.
-    #[must_use]
-    pub fn new(settings: PlannerSettings, has_tls: bool) -> Arc<Self> {
-        Arc::new(Self {
-            planner: Planner::new(settings),
+/// The procedures `psi.*` and the gRPC service `Psi`.
+#[derive(Default)]
+pub struct Feature {
+    /// How requests are scheduled.
+    pub planner: PlannerSettings,
+}
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        let partners = Arc::new(Partners {
+            planner: Planner::new(self.planner.clone()),
             sets: sets::WarmSets::default(),
             open: Mutex::default(),
-            has_tls,
-        })
-    }
-
-    /// Gives an engine the procedures `psi.*`.
-    pub fn register(self: &Arc<Self>, engine: &Engine, authenticator: &Arc<Authenticator>) {
+            counts: metrics::Counts::default(),
+        });
+        let has_tls = registry
+            .server()
+            .is_some_and(|it| it.certificate_end.is_some());
         let entries = [
-            offering::entries(self),
+            offering::entries(&partners),
             asking::entries(),
             history::entries(),
-            checklist::entries(self.has_tls),
+            checklist::entries(has_tls),
         ];
-        for entry in entries.into_iter().flatten() {
-            engine.register_procedure(entry.procedure(authenticator));
-        }
+        registry.procedures_for_users(entries.into_iter().flatten());
+        service::register(registry, Arc::clone(&partners));
+        registry.metrics(move |_, out| partners.counts.write(out));
+        Ok(())
     }
 }
 

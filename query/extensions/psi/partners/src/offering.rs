@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
-use retrograph_identity::{Call, Entry, Record};
+use retrograph_identity::{Call, Entry, ForUsers, Record};
 use retrograph_keys::VerifierKey;
 use retrograph_psi::{Mode, Rule, is_offer_name};
 
@@ -37,7 +38,7 @@ const KEY_HOURS_MAX: i64 = 744;
 const ITEMS_MAX: usize = 64;
 
 pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
-    let offer = Entry::new(
+    let offer = Signature::new(
         Needs::ADMINISTER,
         "psi.offer",
         "Lets a partner tenant intersect its sets with the first column of a query, or replaces such an offer. The `options` are \
@@ -48,7 +49,7 @@ pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
         .takes("graph", Type::String)
         .takes("query", Type::String)
         .takes("options", Type::Map);
-    let withdraw = Entry::new(
+    let withdraw = Signature::new(
         Needs::ADMINISTER,
         "psi.withdraw",
         "Removes an offer, and ends its runs. Their records stay.",
@@ -259,7 +260,7 @@ fn list() -> Entry {
     let texts = || Type::List(Box::new(Type::String));
     let description = "The offers to the caller's tenant, with what is left of their quotas. Auditors also see the offers of their tenant's graphs, \
                        and administrators all; `graph` is null for others.";
-    Entry::new(Needs::LOGIN, "psi.offers", description)
+    Signature::new(Needs::LOGIN, "psi.offers", description)
         .gives("name", Type::String)
         .gives("partner", Type::String)
         .gives("normalize", Type::String)

@@ -3,13 +3,14 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Collected, Needs, Output, Parameters, QueryError, Refusal, RunOptions};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
 use retrograph_identity::period::{self, DAY};
-use retrograph_identity::{Call, Entry, Record};
+use retrograph_identity::{Call, Record};
 use retrograph_usage::{HOUR, hour_of};
 
 use crate::{instant, refused};
@@ -18,16 +19,14 @@ use crate::{instant, refused};
 const TIME_MAX: i64 = 3_000_000 * DAY;
 
 /// A procedure whose first arguments are a period.
-pub(crate) fn of_period(needs: Needs, name: &'static str, description: &'static str) -> Entry {
-    Entry::new(needs, name, description)
+pub(crate) fn of_period(needs: Needs, name: &'static str, description: &'static str) -> Signature {
+    Signature::new(needs, name, description)
         .takes("from", Type::Any)
         .takes("to", Type::Any)
 }
 
-pub(crate) fn giving<const N: usize>(entry: Entry, columns: [(&str, Type); N]) -> Entry {
-    columns
-        .into_iter()
-        .fold(entry, |entry, (name, ty)| entry.gives(name, ty))
+pub(crate) fn giving<const N: usize>(entry: Signature, columns: [(&str, Type); N]) -> Signature {
+    entry.gives_all(&columns)
 }
 
 pub(crate) fn time(call: &Call<'_, '_>, place: usize) -> Result<i64, QueryError> {

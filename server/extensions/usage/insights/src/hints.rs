@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use retrograph_access::{Kind, Rule, Rules, live_rules};
 use retrograph_approvals::Flag;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, DEFAULT_TENANT, Entry};
+use retrograph_identity::{Call, DEFAULT_TENANT, Entry, ForUsers};
 use retrograph_usage::{Figures, hour_of};
 
 use crate::asking::{self, giving, of_period};
@@ -111,7 +112,7 @@ pub(crate) fn hint() -> Entry {
 pub(crate) fn effect() -> Entry {
     let description = "Of the tenants whose limits made them wait since the flag `upgrade-hints` was set, how many have a higher limit now, with the hint \
         and in the holdout group, and the difference of the two shares with its 95 % interval. No row while the flag is off.";
-    let entry = Entry::new(Needs::INSPECT, "usage.hintEffect", description)
+    let entry = Signature::new(Needs::INSPECT, "usage.hintEffect", description)
         .gives("since", Type::DateTime)
         .gives("percent", Type::Float);
     let entry = giving(

@@ -8,7 +8,7 @@ use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
-use retrograph_identity::Entry;
+use retrograph_identity::{Entry, ForUsers};
 use retrograph_ingest::Consumed;
 use retrograph_server::{Database, DatabaseError, JobProgress};
 use retrograph_usage::owners;

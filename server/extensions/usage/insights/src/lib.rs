@@ -7,33 +7,40 @@ mod causes;
 mod forecast;
 mod hints;
 mod jobs;
+mod metrics;
 mod movements;
 mod totals;
 mod trend;
 mod why;
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::{Extension, Registry};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::Entry;
 
 pub use causes::{Causes, Present};
 pub use trend::{Trend, days_until_spent};
 
-/// The procedures `usage.*`.
-#[must_use]
-pub fn entries() -> Vec<Entry> {
-    vec![
-        totals::totals(),
-        totals::records(),
-        totals::gaps(),
-        jobs::entry(),
-        forecast::entry(),
-        why::entry(),
-        movements::entry(),
-        hints::hint(),
-        hints::effect(),
-    ]
+/// The procedures `usage.*`, and the metrics of causes.
+pub struct Feature;
+
+impl Extension for Feature {
+    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.procedures_for_users([
+            totals::totals(),
+            totals::records(),
+            totals::gaps(),
+            jobs::entry(),
+            forecast::entry(),
+            why::entry(),
+            movements::entry(),
+            hints::hint(),
+            hints::effect(),
+        ]);
+        let causes = Causes::default();
+        registry.metrics(move |database, out| metrics::write(out, database, &causes));
+        Ok(())
+    }
 }
 
 fn refused(message: impl Into<String>) -> QueryError {

@@ -6,7 +6,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Rows};
 use retrograph_usage::Figures;
 use serde::Deserialize;
 

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry};
+use retrograph_identity::{Call, Entry, ForUsers};
 use retrograph_usage::{CLUSTER, Figures, HOUR, UsageRecord};
 
 use crate::asking::{self, By, giving, of_period};
@@ -82,7 +83,7 @@ pub(crate) fn sum_up(
     Ok(totals)
 }
 
-fn with_figures(entry: Entry) -> Entry {
+fn with_figures(entry: Signature) -> Signature {
     giving(entry, FIGURES.map(|(name, ty, _)| (name, ty)))
 }
 

@@ -4,13 +4,14 @@ use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::Arc;
 
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Rows};
 use retrograph_usage::{HOUR, UsageRecord, hour_of};
 
 use crate::asking::{self, giving, rows_of};
@@ -44,7 +45,7 @@ struct Search<'s, 'a, 'c> {
 pub(crate) fn entry() -> Entry {
     let description = "What happened within so many `seconds` (1800) of a moment: changes of access, graphs, members and schemas, imports, jobs, \
         starts and gaps of members, busy hours, and this member's dearest slow queries.";
-    let entry = Entry::new(Needs::INSPECT, "usage.why", description)
+    let entry = Signature::new(Needs::INSPECT, "usage.why", description)
         .takes("at", Type::Any)
         .may_take("seconds", Type::Integer)
         .may_take("tenant", Type::String);

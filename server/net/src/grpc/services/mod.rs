@@ -4,7 +4,6 @@ mod admin;
 pub(crate) mod changes;
 mod imports;
 pub(crate) mod jobs;
-pub(crate) mod psi;
 mod query;
 pub(crate) mod schema;
 mod tenants;

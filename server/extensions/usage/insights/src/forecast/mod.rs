@@ -7,13 +7,14 @@ mod feeds;
 use std::sync::Arc;
 
 use retrograph_access::Rule;
+use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::Date;
 use retrograph_identity::period::DAY;
-use retrograph_identity::{Call, Entry, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Rows};
 
 use crate::asking::{self, giving};
 
@@ -88,7 +89,7 @@ fn date(time: i64) -> Date {
 pub(crate) fn entry() -> Entry {
     let description = "What will break within so many `days` (14), the earliest first: quotas, privacy budgets, disks, certificates, keys and adapters; \
         also denials that rose after a change, and roles that were not used for `unusedDays` (90).";
-    let entry = Entry::new(Needs::LOGIN, "usage.forecast", description)
+    let entry = Signature::new(Needs::LOGIN, "usage.forecast", description)
         .may_take("days", Type::Integer)
         .may_take("tenant", Type::String)
         .may_take("unusedDays", Type::Integer);

@@ -1,17 +1,11 @@
-//! The metrics by which alerts are joined with their causes, and those of the sampler of receipts.
+//! The metrics by which alerts are joined with their causes.
 
-use retrograph_insights::Causes;
+use retrograph_extension::{Exposition, Kind};
 use retrograph_server::Database;
-use retrograph_usage::{Sampled, Sampler};
 
-use super::exposition::{Exposition, Kind};
+use crate::Causes;
 
-pub(super) fn write(out: &mut Exposition, database: &Database, causes: &Causes, sampler: &Sampler) {
-    let help = "Receipts that were verified and replayed in the background, by what came of them.";
-    let mut family = out.family("retrograph_sampled_receipts_total", Kind::Counter, help);
-    for (end, name) in Sampled::ALL {
-        family.sample("", &[("end", name)], sampler.count(end) as f64);
-    }
+pub(crate) fn write(out: &mut Exposition, database: &Database, causes: &Causes) {
     // A store that cannot be read has metrics of its own.
     let Ok(present) = causes.present(database) else {
         return;

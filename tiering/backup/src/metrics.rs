@@ -1,10 +1,9 @@
 //! Metrics of the configured repository of backups.
 
+use retrograph_extension::{Exposition, Kind};
 use retrograph_server::BackupStatistics;
 
-use super::exposition::{Exposition, Kind};
-
-pub(super) fn write(out: &mut Exposition, statistics: &BackupStatistics) {
+pub(crate) fn write(out: &mut Exposition, statistics: &BackupStatistics) {
     out.single(
         "retrograph_backup_age_seconds",
         Kind::Gauge,

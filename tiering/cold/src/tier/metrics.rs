@@ -1,10 +1,9 @@
 //! Metrics of cold history.
 
+use retrograph_extension::{Exposition, Kind};
 use retrograph_server::ColdStatistics;
 
-use super::exposition::{Exposition, Kind};
-
-pub(super) fn write(out: &mut Exposition, statistics: &ColdStatistics) {
+pub(crate) fn write(out: &mut Exposition, statistics: &ColdStatistics) {
     for (name, help, count) in [
         (
             "retrograph_cold_requests_total",

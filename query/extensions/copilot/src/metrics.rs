@@ -1,10 +1,10 @@
 //! The metrics of `copilot.ask` and `copilot.check`.
 
-use retrograph_copilot::{SECONDS_BOUNDS, Statistics};
+use retrograph_extension::{Exposition, Kind};
 
-use super::exposition::{Exposition, Kind};
+use crate::statistics::{SECONDS_BOUNDS, Statistics};
 
-pub(super) fn write(out: &mut Exposition, statistics: &Statistics) {
+pub(crate) fn write(out: &mut Exposition, statistics: &Statistics) {
     let help = "Questions by outcome: answered, or the cause of the early exit.";
     let mut family = out.family("retrograph_questions_total", Kind::Counter, help);
     for (outcome, count) in &statistics.questions {

@@ -1,58 +1,63 @@
-//! `Psi`: the order of the messages of a run. What they may hold is decided by `retrograph-partners`.
+//! The gRPC service `Psi`: the order of the messages of a run.
 //!
 //! A call holds no thread while it waits for its asker. However the call ends, its run is ended after the last batch, so
 //! the quota keeps exactly the elements that were evaluated.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use retrograph_engine::{CancelToken, QueryError};
 use retrograph_errors::ErrorCode;
-use retrograph_partners::{Opened, Opening, Run, Step};
+use retrograph_extension::Registry;
+use retrograph_net::grpc::extension::{self, Calls, RequestStream, ResponseSender, lost, status};
 use retrograph_proto::v1;
 use retrograph_proto::v1::intersect_request::Part as Asked;
 use retrograph_proto::v1::intersect_response::Part;
-use retrograph_proto::v1::psi_server::Psi;
+use retrograph_proto::v1::psi_server::{Psi, PsiServer};
 use tokio::task::{JoinError, JoinHandle, spawn_blocking};
 use tokio::time::timeout;
 use tonic::{Request, Response, Status, Streaming};
 use tracing::warn;
 
-use crate::grpc::api::Api;
-use crate::grpc::caller::Call;
-use crate::grpc::responses::{RequestStream, ResponseSender, lost, pair};
-use crate::grpc::status;
-use crate::identity::Identity;
-use crate::metrics::Tenant;
+use crate::Partners;
+use crate::opening::{Opened, Opening};
+use crate::run::{Run, Step};
 
 /// The largest message of an asker: a chunk with its path fits several times.
-pub const REQUEST_BYTES_MAX: usize = 64 << 10;
+const REQUEST_BYTES_MAX: usize = 64 << 10;
 
 /// The size of the parts in which sets are sent. It is a multiple of the size of a point.
 const PART_BYTES: usize = 256 << 10;
 
+pub(crate) fn register(registry: &mut Registry<'_>, partners: Arc<Partners>) {
+    extension::register(registry, move |calls| {
+        let partners = Arc::clone(&partners);
+        PsiServer::new(Service { calls, partners }).max_decoding_message_size(REQUEST_BYTES_MAX)
+    });
+}
+
+struct Service {
+    calls: Calls,
+    partners: Arc<Partners>,
+}
+
 #[tonic::async_trait]
-impl Psi for Api {
+impl Psi for Service {
     type IntersectStream = RequestStream<v1::IntersectResponse>;
 
     async fn intersect(
         self: Arc<Self>,
         request: Request<Streaming<v1::IntersectRequest>>,
     ) -> Result<Response<Self::IntersectStream>, Status> {
-        let call = Call::of(&request)?;
-        let Identity::User {
-            principal,
-            directory,
-        } = call.session.caller.identity.clone()
-        else {
+        let call = self.calls.of(&request)?;
+        let Some((principal, directory)) = call.user() else {
             return Err(status::of_call(
                 ErrorCode::Forbidden,
                 "private set intersection needs a server whose users log in",
             ));
         };
         let mut requests = request.into_inner();
-        let Asked::Open(open) = next(&mut requests, self.options.first_call_time).await? else {
+        let Asked::Open(open) = next(&mut requests, self.calls.first_message_time()).await? else {
             return Err(status::invalid("part", "the first message must be `open`"));
         };
         let opening = Opening {
@@ -60,29 +65,24 @@ impl Psi for Api {
             is_resumed: open.resume,
             first_chunk: open.first_chunk,
         };
-        let (cancel, deadline) = (CancelToken::new(), call.deadline.map(|(at, _)| at));
-        let (responses, stream) = pair(
-            &call.session.caller.connection,
-            cancel.clone(),
-            deadline,
-            self.options.stall,
-        );
+        let cancel = CancelToken::new();
+        let (responses, stream) = call.responses(cancel.clone());
         // In a task of its own, a run is ended even if the call is dropped.
         tokio::spawn(async move {
-            let counts = self.shared.turns.tenants.of(&principal.tenant);
-            let open = move |api: &Arc<Self>| {
-                api.shared
-                    .partners
+            let (partners, tenant) = (Arc::clone(&self.partners), Arc::clone(&principal.tenant));
+            let open = move || {
+                partners
                     .open(&directory, &principal, &opening, &cancel)
                     .map_err(refused)
             };
             let mut exchange = Exchange {
                 requests,
                 responses,
-                counts,
+                partners: Arc::clone(&self.partners),
+                tenant,
                 batch: None,
             };
-            let result = match self.work(open).await {
+            let result = match self.calls.work(open).await {
                 Ok(opened) => exchange.serve(opened).await,
                 Err(status) => Err(status),
             };
@@ -127,7 +127,8 @@ async fn next(
 struct Exchange {
     requests: Streaming<v1::IntersectRequest>,
     responses: ResponseSender<v1::IntersectResponse>,
-    counts: Arc<Tenant>,
+    partners: Arc<Partners>,
+    tenant: Arc<str>,
     /// The batch that waits for its turn or is being evaluated.
     batch: Option<JoinHandle<Result<Step, QueryError>>>,
 }
@@ -222,9 +223,9 @@ impl Exchange {
                 elements,
                 retry_after,
             } => {
-                self.counts
-                    .psi_deferred
-                    .fetch_add(elements, Ordering::Relaxed);
+                self.partners
+                    .counts
+                    .change(&self.tenant, |count| count.deferred += elements);
                 let retry_after_ms = u64::try_from(retry_after.as_millis()).unwrap_or(u64::MAX);
                 self.send(Part::Deferred(v1::PsiDeferred {
                     sequences,
@@ -238,10 +239,10 @@ impl Exchange {
                 evaluation,
                 shuffled,
             } => {
-                self.counts
-                    .psi_evaluated
-                    .fetch_add(elements, Ordering::Relaxed);
-                self.counts.psi_batches.fetch_add(1, Ordering::Relaxed);
+                self.partners.counts.change(&self.tenant, |count| {
+                    count.evaluated += elements;
+                    count.batches += 1;
+                });
                 self.send(Part::Evaluated(v1::PsiEvaluated {
                     sequences,
                     points: evaluation.points,

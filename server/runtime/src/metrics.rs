@@ -44,6 +44,7 @@ impl Exposition {
     }
 
     /// The text.
+    #[must_use]
     pub fn finish(self) -> String {
         self.text
     }

@@ -1,10 +1,10 @@
 //! The metrics of materialised views.
 
-use retrograph_views::{Statistics, Views};
+use retrograph_extension::{Exposition, Kind};
 
-use super::exposition::{Exposition, Kind};
+use crate::{Statistics, Views};
 
-pub(super) fn write(out: &mut Exposition, views: &Views) {
+pub(crate) fn write(out: &mut Exposition, views: &Views) {
     let all = views.statistics();
     let mut write = |name, kind, help, value: fn(&Statistics) -> f64| {
         let mut family = out.family(name, kind, help);
