@@ -12,7 +12,7 @@ from .clients import cypher_shell, go, java, javascript, python, rust, variables
 
 GRAPH = "drivers"
 # Each way names a server and a scheme. With `neo4j+s`, a driver asks the server where to go.
-PLAIN, ROUTED, DIRECT, COMPATIBLE = ("plain", "bolt"), ("tls", "neo4j+s"), ("tls", "bolt+s"), ("compatible", "neo4j+s")
+PLAIN, ROUTED, DIRECT = ("plain", "bolt"), ("tls", "neo4j+s"), ("tls", "bolt+s")
 
 # `make drivers` runs those whose names contain `python6`.
 PROGRAMS: dict[str, tuple[Any, ...]] = {
@@ -26,7 +26,7 @@ PROGRAMS: dict[str, tuple[Any, ...]] = {
     "neomodel": (lambda: python("python-neomodel/people_neomodel.py"), ROUTED),
     "langchain": (lambda: python("python-tools/papers_langchain.py"), ROUTED),
     "graphrag": (lambda: python("python-tools/reports_graphrag.py"), ROUTED),
-    "python4-accounts": (lambda: python("python-old/accounts.py"), ROUTED, COMPATIBLE),
+    "python4-accounts": (lambda: python("python-old/accounts.py"), ROUTED),
     "javascript-tests": (lambda: javascript("javascript/driver.test.mjs", "--test"), PLAIN, ROUTED),
     "javascript-accounts": (lambda: javascript("javascript/accounts.mjs"), ROUTED),
     "javascript-graphql": (lambda: javascript("javascript-tools/ferries_graphql.mjs"), ROUTED),
@@ -49,8 +49,6 @@ def serve(shared_program):
         @functools.cache
         def server(name):
             options = [] if name == "plain" else certify()
-            if name == "compatible":
-                options = [*options, "--compatible-agent"]
             return running.enter_context(Server(shared_program.on(name), "--graph", GRAPH, *options))
 
         yield server

@@ -1,5 +1,5 @@
 //! Copies a graph over Bolt, as `import neo4j` copies one from Neo4j. The original is a server of our own, which
-//! speaks the same protocol; `scripts/test_neo4j_import.py` does it with Neo4j itself.
+//! speaks the same protocol; `tests/neo4j_import` does it with Neo4j itself.
 
 use std::io::{BufRead, BufReader};
 use std::process::Child;

@@ -1,4 +1,4 @@
-//! Data from outside: adapters, Singer taps, and what Neo4j's tutorials do. `scripts/feeds` and `scripts/formats` use the real
+//! Data from outside: adapters, Singer taps, and what Neo4j's tutorials do. `tests/feeds` and `tests/formats` use the real
 //! counterparts.
 
 mod adapters;

@@ -1,4 +1,4 @@
-//! Projections in time, under policy and under memory limits. `scripts/gds` compares the algorithms with NetworkX.
+//! Projections in time, under policy and under memory limits. `tests/gds` compares the algorithms with NetworkX.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::sync::Arc;

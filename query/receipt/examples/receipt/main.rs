@@ -1,6 +1,6 @@
 //! Issues a receipt with keys that everybody knows, and prints its parts as lines of a name and
 //! hexadecimal bytes. The tests compare them with `tests/vectors.txt`; programs that others wrote
-//! check them in `scripts/test_receipts.py`.
+//! check them in `tests/receipts`.
 
 mod issue;
 
