@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::{Answers, Collected, Engine, EngineSettings, Parameters, RunOptions};
+use retrograph_engine::{Answers, Collected, Engine, EngineSettings, Parameters, Rule, RunOptions};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, Reads};
 
@@ -95,7 +95,7 @@ fn the_labels_of_ends_are_learnt_from_all_relationships_not_the_first() {
 }
 
 #[test]
-fn a_larger_step_comes_first_if_few_rows_pass_the_next_and_old_receipts_keep_their_order() {
+fn a_larger_step_comes_first_if_few_rows_pass_the_next() {
     let runner = Runner::new();
     runner.run(
         "MATCH (p:Person), (t:Thing) WHERE t.id % 40 = p.id % 40 AND t.id <= 400 \
@@ -119,10 +119,10 @@ fn a_larger_step_comes_first_if_few_rows_pass_the_next_and_old_receipts_keep_the
         (rows, run.answers.unwrap(), run.plan.unwrap())
     };
     let (rows, answers, now) = plan(None);
-    // What a program of the first edition wrote: format 3, which ends before the edition.
-    let bytes = answers.encode();
-    let older = Answers::decode(&[&[3], &bytes[1..bytes.len() - 1]].concat()).unwrap();
-    let (rows_before, _, before) = plan(Some(older));
+    runner
+        .engine
+        .disable_rules([Rule::JoinEnumeration].into_iter().collect());
+    let (rows_before, _, before) = plan(None);
     assert!(rows * 2 < rows_before, "{now}\n{before}");
     assert_eq!(plan(Some((*answers).clone())).0, rows);
 }

@@ -11,7 +11,7 @@ use retrograph_server::Database;
 /// What a procedure does for a caller whom a policy restricts on the graph of the statement.
 #[derive(Clone, Copy, Debug)]
 pub enum UnderPolicy {
-    /// The host refuses the call. The text names what the caller cannot have, such as "the notes of a graph".
+    /// The host refuses the call. The text names what the caller cannot have, such as "the size of a graph".
     Refused(&'static str),
     /// The body runs. It reads only through the caller's view, or refuses by itself what would disclose hidden data.
     Checked,

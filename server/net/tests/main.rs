@@ -10,6 +10,7 @@ mod administration;
 mod admission;
 mod bolt;
 mod client_certificates;
+mod extensions;
 mod fixture;
 mod governance;
 mod grpc;
