@@ -28,7 +28,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
@@ -94,6 +94,12 @@ test-packages:
 .PHONY: test-build test-slow
 test-build: setup
 	$(CARGO) test --workspace --no-run
+
+# With the same targets as the other builds, no dependency is compiled anew.
+.PHONY: minimal
+minimal: setup #> Check that the command compiles without any feature, and that such a database works
+	$(CARGO) clippy --workspace --no-default-features --lib --bins --test daemon -- -D warnings
+	$(CARGO) test --workspace --no-default-features --test daemon
 
 test-rust: #> Run the unit and integration tests of all crates
 	$(CARGO) test --workspace --no-fail-fast

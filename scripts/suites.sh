@@ -17,7 +17,7 @@ self=$(realpath "$0")
 cd "$(dirname "$self")/.."
 logs=${CARGO_TARGET_DIR:-target}/suites
 
-compiling=(test-build test-programs lint-clippy)
+compiling=(test-build test-programs lint-clippy minimal)
 static=(lint-format lint-python lint-console docs test-packages)
 # The longest come first, so that the lanes end at about the same time.
 sharing=(test-rust console-tests governance spark query-api-neo4j copilot docs-commands compat formats alerts

@@ -44,6 +44,13 @@ impl Failure {
         Self::of(Kind::Request, message)
     }
 
+    /// A command needs a feature that this program lacks.
+    #[cfg(not(feature = "all"))]
+    pub fn not_built(feature: &str) -> Self {
+        let message = format!("this program was built without the feature `{feature}`");
+        Self::of(Kind::Usage, message)
+    }
+
     /// A failure of a kind.
     pub fn of(kind: Kind, message: impl Into<String>) -> Self {
         Self {

@@ -5,9 +5,25 @@
 //!
 //! A library, so that it compiles beside the crates that it uses; the program calls [`run`].
 
+#![cfg_attr(
+    not(feature = "all"),
+    allow(unused, reason = "the commands of features share code with the others")
+)]
+
+/// Evaluates an expression that needs a feature, or says that this program was built without the feature.
+macro_rules! with_feature {
+    ($feature:literal, $work:expr) => {
+        cfg_select! {
+            feature = $feature => $work,
+            _ => Err::<_, $crate::failure::Failure>($crate::failure::Failure::not_built($feature)),
+        }
+    };
+}
+
 mod answer;
 mod args;
 mod builds;
+#[cfg(feature = "adapters")]
 mod check;
 mod commands;
 mod conversation;
@@ -26,6 +42,7 @@ mod parameters;
 mod past;
 mod policy;
 mod progress;
+#[cfg(feature = "psi")]
 mod psi;
 mod published;
 mod remote;
@@ -92,25 +109,48 @@ pub fn run() -> ExitCode {
         Command::Policy { action } => commands::policy::run(&reachable, action),
         Command::Approval { action } => commands::system::approval::approval(&reachable, &action),
         Command::Flag { action } => commands::system::approval::flag(&reachable, &action),
-        Command::Hold { action } => commands::custody::hold::run(&reachable, &action),
-        Command::Erase(arguments) => commands::custody::erasure::erase(&reachable, &arguments),
-        Command::Erasure { action } => commands::custody::erasure::run(&reachable, &action),
-        Command::Keyring { action } => commands::custody::keyring::run(&data, &reachable, &action),
-        Command::Escrow { action } => commands::custody::escrow::run(&reachable, &action),
-        Command::Psi { action } => commands::system::psi::run(&reachable, &action),
+        Command::Hold { action } => {
+            with_feature!("custody", commands::custody::hold::run(&reachable, &action))
+        }
+        Command::Erase(arguments) => with_feature!(
+            "custody",
+            commands::custody::erasure::erase(&reachable, &arguments)
+        ),
+        Command::Erasure { action } => with_feature!(
+            "custody",
+            commands::custody::erasure::run(&reachable, &action)
+        ),
+        Command::Keyring { action } => with_feature!(
+            "custody",
+            commands::custody::keyring::run(&data, &reachable, &action)
+        ),
+        Command::Escrow { action } => with_feature!(
+            "custody",
+            commands::custody::escrow::run(&reachable, &action)
+        ),
+        Command::Psi { action } => {
+            with_feature!("psi", commands::system::psi::run(&reachable, &action))
+        }
         Command::Tenant { action } => commands::system::tenant::run(&reachable, &action),
         Command::Job { action } => commands::job::run(&reachable(action.server()), &action),
         Command::Witness(arguments) => commands::witness::witness(&arguments),
         Command::Import { source } => commands::import::run(&reachable(source.server()), *source),
-        Command::Adapter { action } => commands::adapter::run(&reachable, &action),
+        Command::Adapter { action } => {
+            with_feature!("adapters", commands::adapter::run(&reachable, &action))
+        }
         Command::Export(arguments) => {
             commands::export::run(&reachable(&arguments.server), &arguments)
         }
         Command::Info(arguments) => commands::info::run(&reachable(&arguments.server), &arguments),
         Command::Demo(arguments) => demo::run(&data, &arguments),
         Command::Graph { action } => commands::graph::run(&reachable(action.server()), &action),
-        Command::Backup { action } => commands::backup::run(&data, &reachable, &action),
-        Command::Restore(arguments) => commands::backup::restore(&data, &reachable, &arguments),
+        Command::Backup { action } => {
+            with_feature!("backup", commands::backup::run(&data, &reachable, &action))
+        }
+        Command::Restore(arguments) => with_feature!(
+            "backup",
+            commands::backup::restore(&data, &reachable, &arguments)
+        ),
         Command::Cluster { action } => {
             let place = match action.server() {
                 Some(server) => reachable(server),
@@ -118,7 +158,10 @@ pub fn run() -> ExitCode {
             };
             commands::cluster::run(&data, &place, action)
         }
-        Command::Access { action } => commands::governance::access::run(&reachable, &action),
+        Command::Access { action } => with_feature!(
+            "access",
+            commands::governance::access::run(&reachable, &action)
+        ),
         Command::Usage(arguments) => commands::governance::usage::run(&reachable, &arguments),
         Command::Report(arguments) => commands::governance::report::run(&reachable, &arguments),
         Command::Forecast(arguments) => {
@@ -130,7 +173,7 @@ pub fn run() -> ExitCode {
             action: UpgradeAction::Plan(arguments),
         } => upgrade::plan(data_flag.as_deref(), &place(&arguments.server), &arguments),
         Command::Drill(arguments) => commands::change::drill::run(&arguments),
-        Command::Check(arguments) => check::run(&arguments),
+        Command::Check(arguments) => with_feature!("adapters", check::run(&arguments)),
         Command::User { action } => commands::user::run(&data, &action),
         Command::Config { action } => commands::config::run(data_flag.as_deref(), &action),
         Command::Console(arguments) => commands::console::run(data_flag.as_deref(), &arguments),

@@ -69,7 +69,7 @@ pub fn surroundings(settings: &Settings, loaded: &Loaded, running: bool) -> Vec<
     }
     judge(
         "backup.repository",
-        crate::backups::check(&settings.backup).map_err(|error| chain(&error)),
+        crate::not_built::check_repository(&settings.backup).map_err(|error| chain(&error)),
     );
     for (key, address) in clients(settings) {
         let checked = protection(settings).check(address);

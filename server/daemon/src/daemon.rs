@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use crate::database::{actor, disabled_rules, limit_queries, read_csv_from, read_passphrase};
 use crate::member::Member;
 use crate::options::{caches, options};
-use crate::{DaemonError, address_file, backups, check};
+use crate::{DaemonError, address_file, check, not_built};
 
 /// The last format that every released member writes.
 const FORMAT_LEVEL_MIN: usize = 5;
@@ -56,7 +56,7 @@ impl OpenedDaemon {
             check::listeners(settings)?;
         }
         disabled_rules(&settings.engine)?;
-        backups::check(&settings.backup)?;
+        not_built::check_repository(&settings.backup)?;
         if settings.cluster.required && MemberIdentity::read(data)?.is_none() {
             return Err(DaemonError::NoMember(data.clone()));
         }
@@ -82,6 +82,7 @@ impl OpenedDaemon {
                 (Arc::clone(&member.database), Some(member))
             }
         };
+        not_built::check_records(&database)?;
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
             if let Some(member) = &member {

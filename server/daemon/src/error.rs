@@ -14,11 +14,20 @@ type Cause = Box<dyn std::error::Error + Send + Sync>;
 #[non_exhaustive]
 pub enum DaemonError {
     /// The settings of backups cannot be used.
+    #[cfg(feature = "backup")]
     #[error(transparent)]
     Backup(#[from] retrograph_backup::BackupError),
     /// The data directory has to belong to a cluster, and does not.
     #[error("{} belongs to no cluster, which `cluster.required` demands; run `retrograph cluster join` or `cluster init` first", .0.display())]
     NoMember(PathBuf),
+    /// The data directory or the settings need a feature that this program was built without.
+    #[error(
+        "this database uses the feature `{0}`, which this program was built without; use a program that has it"
+    )]
+    NotBuilt(&'static str),
+    /// The records of features cannot be read.
+    #[error("the graph `system` cannot be read")]
+    Records(#[source] retrograph_graph::GraphError),
     /// The setting `format_level` names a format that cannot be held back.
     #[error("format_level: formats up to 5 cannot be held back; say 5 or more")]
     FormatLevel,

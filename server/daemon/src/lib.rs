@@ -16,6 +16,7 @@
 //! The crate prints nothing, handles no signals and installs no log subscriber. These are left to the program.
 
 pub mod address_file;
+#[cfg(feature = "backup")]
 mod backups;
 pub mod check;
 mod daemon;
@@ -25,9 +26,11 @@ mod extensions;
 pub mod index_builds;
 mod local;
 pub mod member;
+mod not_built;
 mod options;
 mod session;
 
+#[cfg(feature = "backup")]
 pub use backups::backup_options;
 pub use daemon::{Daemon, OpenedDaemon, RunningDaemon};
 pub use database::{actor, read_csv_from, read_passphrase};

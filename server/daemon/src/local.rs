@@ -8,7 +8,7 @@ use retrograph_extension::{Environment, Host};
 use retrograph_server::{Database, OpenOptions};
 
 use crate::database::limit_queries;
-use crate::{DaemonError, extensions};
+use crate::{DaemonError, extensions, not_built};
 
 /// How the variables of the environment begin that apply without a server.
 const VARIABLES: [&str; 4] = [
@@ -43,7 +43,7 @@ pub fn local_settings() -> Loaded {
 /// Opens a data directory with all features. No request is sent to an object store.
 ///
 /// # Errors
-/// The directory cannot be opened, or the settings name an unknown rule.
+/// The directory cannot be opened or needs a feature that is not built, or the settings name an unknown rule.
 pub fn open(
     path: &Path,
     opening: Opening,
@@ -54,6 +54,7 @@ pub fn open(
         Opening::OrCreate => Database::open(path, OpenOptions::creating())?,
         Opening::ToRead => Database::open_to_read(path)?,
     };
+    not_built::check_records(&database)?;
     limit_queries(&database, &settings.engine)?;
     Host::load(&database, Environment::default(), &extensions(settings))
         .map_err(DaemonError::Thread)?;

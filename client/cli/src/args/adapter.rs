@@ -70,6 +70,7 @@ pub struct FeedArguments {
     #[arg(long)]
     pub skip_rejects: bool,
     /// Stop before deleting more records that the input lacks: a count, or a share such as 25% [default: what the adapter says, else 10%]
+    #[cfg(feature = "adapters")]
     #[arg(long, value_name = "LIMIT")]
     pub deletions_max: Option<retrograph_adapters::DeletionsMax>,
     /// Delete missing records even if other sources have created them

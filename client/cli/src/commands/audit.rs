@@ -1,5 +1,6 @@
 //! `retrograph receipts` and `retrograph audit`: which answers have receipts, and what they tell.
 
+#[cfg(feature = "privacy")]
 mod spending;
 
 use std::fs;
@@ -148,7 +149,10 @@ pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
         server: _,
     } = arguments;
     if let Some(pack) = pack {
-        return spending::report(&pack, log_key.as_deref(), output);
+        return with_feature!(
+            "privacy",
+            spending::report(&pack, log_key.as_deref(), output)
+        );
     }
     let graph = graph.unwrap_or_default();
     let bounds = match &month {

@@ -66,7 +66,9 @@ pub fn run(place: &Place, source: ImportSource) -> Result<(), Failure> {
             };
             import(place, &open, &arguments.import, &arguments.file).map(drop)
         }
-        ImportSource::Singer(arguments) => super::adapter::singer(place, &arguments),
+        ImportSource::Singer(arguments) => {
+            with_feature!("adapters", super::adapter::singer(place, &arguments))
+        }
         ImportSource::Git(arguments) => {
             let open = || GitSource::open(&arguments.repository, &arguments.revision);
             import(place, &open, &arguments.import, &arguments.repository).map(drop)

@@ -1,13 +1,16 @@
 //! The subcommands, one module each.
 
+#[cfg(feature = "adapters")]
 pub mod adapter;
 pub mod audit;
+#[cfg(feature = "backup")]
 pub mod backup;
 pub mod change;
 pub mod cluster;
 pub mod config;
 pub mod console;
 pub mod copilot;
+#[cfg(feature = "custody")]
 pub mod custody;
 pub mod disclose;
 pub mod export;

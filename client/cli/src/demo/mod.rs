@@ -10,6 +10,7 @@ mod names;
 mod policy;
 mod privacy;
 mod proof;
+#[cfg(feature = "psi")]
 mod psi;
 mod story;
 mod tour;

@@ -181,7 +181,9 @@ pub fn take(database: Arc<Database>, data: &Path, loaded: &Loaded) -> Result<(),
         show(&text)?;
     }
     super::policy::compare(&database, QUESTIONS.len() + 1)?;
+    #[cfg(feature = "privacy")]
     super::privacy::count(&database, QUESTIONS.len() + 2)?;
+    #[cfg(feature = "psi")]
     super::psi::intersect(&database, QUESTIONS.len() + 3)?;
     proof::prove(&mut session, QUESTIONS.len() + 4, data)?;
     let data = data.display();

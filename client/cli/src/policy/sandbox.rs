@@ -8,7 +8,7 @@ use retrograph_cypher::ast::{AdministrationCommand, NameOrParameter, PolicyChang
 use retrograph_cypher::ast::{ExpressionKind, Literal};
 use retrograph_cypher::split_statements;
 use retrograph_engine::{Collected, Origin, Parameters, QueryError, RunOptions, SpendSlot};
-use retrograph_extension::{Environment, Host};
+use retrograph_extension::{Environment, Extension, Host};
 use retrograph_graph::Graph;
 use retrograph_identity::{
     Authenticator, Directory, DirectoryError, EVERY_GRAPH, Existing, UserAuthorizer, procedures,
@@ -90,12 +90,12 @@ impl Sandbox {
             authenticator: Some(Arc::clone(&authenticator)),
             server: None,
         };
-        Host::load(
-            &database,
-            environment,
-            &[Arc::new(retrograph_budgets::Feature)],
-        )
-        .map_err(|error| Failure::new(chain(&error)))?;
+        let extensions: &[Arc<dyn Extension>] = &[
+            #[cfg(feature = "privacy")]
+            Arc::new(retrograph_budgets::Feature),
+        ];
+        Host::load(&database, environment, extensions)
+            .map_err(|error| Failure::new(chain(&error)))?;
         Ok(Self {
             graph: database.graph(name)?,
             name: database.graph_name(name),

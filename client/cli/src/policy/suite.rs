@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use retrograph_access::apply_for_graph;
 use retrograph_engine::{Output, Parameters, QueryError};
 use retrograph_errors::ErrorCode;
 use retrograph_server::{DatabaseError, StoredPolicy};
@@ -96,7 +95,14 @@ impl Suite {
         sandbox.script(&file.data, &format!("the data of {shown}"), &|_| false)?;
         if let Some(access) = &file.access {
             let access = path.parent().unwrap_or(path).join(access);
-            let applied = apply_for_graph(sandbox.directory(), &read_text(&access)?, &file.graph);
+            let text = read_text(&access)?;
+            let applied: Result<(), QueryError> = with_feature!(
+                "access",
+                Ok::<_, Failure>(
+                    retrograph_access::apply_for_graph(sandbox.directory(), &text, &file.graph)
+                        .map(drop)
+                )
+            )?;
             applied.map_err(|error| {
                 wrong(&format!(
                     "{}, {}",

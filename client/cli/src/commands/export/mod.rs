@@ -1,13 +1,13 @@
 //! `retrograph export`: a graph, now or as it was, in a form that `import` reads or as Parquet.
 
+#[cfg(feature = "cold")]
 mod parquet;
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use retrograph_cold::{Content, LISTING_FILE, ViewSource};
 use retrograph_daemon::actor;
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
@@ -20,7 +20,6 @@ use retrograph_ingest::export::{
 use retrograph_ingest::schema;
 use retrograph_server::JobKind;
 
-use self::parquet::ServerSource;
 use super::job_file::{JobFile, Order};
 use crate::args::{ExportArguments, ExportFormat};
 use crate::conversation::Conversation;
@@ -101,18 +100,13 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         _ => read,
     };
     if let Some(directory) = parquet_directory(arguments) {
-        let source = ViewSource::new(read, content(arguments));
-        parquet::write(
-            &arguments.graph,
-            &source,
-            directory,
-            job.as_mut().map(|job| job as _),
-        )?;
+        let job = job.as_mut().map(|job| job as &mut dyn Write);
+        with_feature!("cold", parquet::write_view(arguments, read, directory, job))?;
     } else {
-        let export = match content(arguments) {
-            Content::History => export_history,
-            Content::Times => export_times,
-            Content::State => export_jsonl,
+        let export = match (arguments.history, arguments.times) {
+            (true, _) => export_history,
+            (false, true) => export_times,
+            (false, false) => export_jsonl,
         };
         match &mut job {
             Some(job) => say(export(&read, job))?,
@@ -120,14 +114,6 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         }
     }
     job.map_or(Ok(()), JobFile::finish)
-}
-
-const fn content(arguments: &ExportArguments) -> Content {
-    match arguments {
-        ExportArguments { history: true, .. } => Content::History,
-        ExportArguments { times: true, .. } => Content::Times,
-        _ => Content::State,
-    }
 }
 
 fn parquet_directory(arguments: &ExportArguments) -> Option<&Path> {
@@ -144,21 +130,20 @@ fn begin(
     version: Version,
     session: impl FnOnce() -> Result<Box<dyn Conversation>, Failure>,
 ) -> Result<Option<JobFile>, Failure> {
-    let directory = parquet_directory(arguments);
-    directory.map(parquet::prepare).transpose()?;
+    let listing: Option<PathBuf> = match parquet_directory(arguments) {
+        Some(directory) => Some(with_feature!("cold", parquet::prepare(directory))?),
+        None => None,
+    };
     let Some((name, to)) = arguments.job.as_deref().zip(arguments.to.as_deref()) else {
         return Ok(None);
     };
-    let content = match content(arguments) {
-        Content::History => "history",
-        Content::Times => "times",
-        Content::State => "state",
+    let content = match (arguments.history, arguments.times) {
+        (true, _) => "history",
+        (false, true) => "times",
+        (false, false) => "state",
     };
-    let (subject, path) = match directory {
-        Some(directory) => (
-            format!("{content} as parquet"),
-            directory.join(LISTING_FILE),
-        ),
+    let (subject, path) = match listing {
+        Some(listing) => (format!("{content} as parquet"), listing),
         None => (content.to_owned(), to.to_owned()),
     };
     let mut session = session()?;
@@ -208,18 +193,16 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
         _ => (moment, version),
     };
     if let Some(directory) = directory {
-        let source = ServerSource {
-            connection: &connection,
-            graph: &graph,
-            moment,
-            version,
-        };
-        parquet::write(
-            &arguments.graph,
-            &source,
-            directory,
-            job.as_mut().map(|job| job as _),
-        )?;
+        with_feature!("cold", {
+            let source = parquet::ServerSource {
+                connection: &connection,
+                graph: &graph,
+                moment,
+                version,
+            };
+            let job = job.as_mut().map(|job| job as _);
+            parquet::write(&arguments.graph, &source, directory, job)
+        })?;
     } else if let Some(job) = &mut job {
         fetch(&connection, &graph, moment, job)?;
     }

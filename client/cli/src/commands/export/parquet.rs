@@ -2,16 +2,18 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use retrograph_client::{Graph, Moment};
 use retrograph_cold::{
-    Content, ElementKind, ExportError, LISTING_FILE, Row, Shape, Source, Visit, export,
+    Content, ElementKind, ExportError, LISTING_FILE, Row, Shape, Source, ViewSource, Visit, export,
 };
 use retrograph_engine::Output;
+use retrograph_graph::GraphRead;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::sync_directory;
 
+use crate::args::ExportArguments;
 use crate::failure::{Failure, chain};
 use crate::progress::Progress;
 use crate::remote::{self, Connection};
@@ -23,16 +25,36 @@ const FETCHED_ROWS: usize = 1_024;
 /// Progress is shown once in so many rows.
 const PROGRESS_ROWS: u64 = 4_096;
 
-/// Creates the directory of an export, unless it holds a finished one.
-pub fn prepare(directory: &Path) -> Result<(), Failure> {
+/// Creates the directory of an export, unless it holds a finished one. Returns the path of its listing.
+pub fn prepare(directory: &Path) -> Result<PathBuf, Failure> {
     fs::create_dir_all(directory).map_err(|error| unwritable(directory, &error))?;
     match fs::metadata(directory.join(LISTING_FILE)).is_ok_and(|listing| listing.len() > 0) {
         true => Err(Failure::new(format!(
             "{} already holds an export; name another directory, or remove its {LISTING_FILE} to have it replaced",
             directory.display()
         ))),
-        false => Ok(()),
+        false => Ok(directory.join(LISTING_FILE)),
     }
+}
+
+/// Exports a view of a graph in a data directory.
+pub fn write_view(
+    arguments: &ExportArguments,
+    read: GraphRead,
+    directory: &Path,
+    job: Option<&mut dyn Write>,
+) -> Result<(), Failure> {
+    let content = match (arguments.history, arguments.times) {
+        (true, _) => Content::History,
+        (false, true) => Content::Times,
+        (false, false) => Content::State,
+    };
+    write(
+        &arguments.graph,
+        &ViewSource::new(read, content),
+        directory,
+        job,
+    )
 }
 
 /// Writes the files, and then their listing. A job brings its own writer for the listing.

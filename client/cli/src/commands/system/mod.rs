@@ -1,6 +1,7 @@
 //! The commands that call procedures on the graph `system` of a server, and what they share.
 
 pub mod approval;
+#[cfg(feature = "psi")]
 pub mod psi;
 pub mod tenant;
 
