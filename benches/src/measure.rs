@@ -12,7 +12,7 @@ const CALLS_MIN: usize = 3;
 /// Warming up takes at most this part of the time of a family.
 const WARM_UP_PART: u32 = 5;
 
-/// Read images get so many rounds to be built, each with so many calls for each one that is timed.
+/// Cached pages get so many rounds to be built, each with so many calls for each one that is timed.
 const ROUNDS_MAX: usize = 20;
 const ROUND_CALLS: usize = 50;
 /// A round takes longer for so many calls: with fewer, an instant does not count as repeated.
@@ -93,7 +93,7 @@ impl Cap {
         })
     }
 
-    /// Makes calls until a whole round of them has had no read image built.
+    /// Makes calls until a whole round of them has had no page built.
     ///
     /// # Errors
     /// That of the first call that fails, or of the store.

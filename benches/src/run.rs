@@ -354,7 +354,7 @@ impl Asking<'_> {
         family: Family,
         past: &Past,
     ) -> anyhow::Result<f64> {
-        // The read images that it needs are to be there, as those of the present are.
+        // The cached pages that it needs are to be there, as those of the present are.
         let (calls, mut found) = (self.prepare(family, mode), Answer::default());
         let ask = |number: usize| calls[number % calls.len()].run(of, &mut found);
         self.cap().settle(&of.graph, ask)?;

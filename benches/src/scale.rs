@@ -37,10 +37,10 @@ const TURNS: usize = 7;
 /// So many answers to a question are compared.
 const COMPARED: usize = 10;
 
-/// Where memory is too short, images are built for ever.
+/// Where memory is too short, cached pages are built for ever.
 const WARMING_ROUNDS_MAX: usize = 4;
 
-/// Room for the read images of the largest graph.
+/// Room for the cached pages of the largest graph.
 const AMPLE_BYTES: usize = 16 << 30;
 
 /// The reads that begin at one person, and those that read all.
@@ -232,7 +232,7 @@ fn beside_loops(open: &[(&Made, Asked<'_>)], tell: &mut Tell<'_>) -> anyhow::Res
     Ok(())
 }
 
-/// Asks a graph whose read images and blocks have a part of the memory that all images take. Files stay in the cache of the system.
+/// Asks a graph whose cached pages and blocks have a part of the memory that all cached pages take. Files stay in the cache of the system.
 fn with_less_memory(
     path: &Path,
     image_bytes: usize,
@@ -248,7 +248,7 @@ fn with_less_memory(
         };
         let asked = Asked::open(path, caches, draws, cap)?;
         for family in LOCAL.into_iter().chain(WHOLE) {
-            // The first rounds have the images built that there is room for.
+            // The first rounds have the cached pages built that there is room for.
             for _ in 0..WARMING_ROUNDS_MAX {
                 let built = asked.graph.image_statistics().built;
                 asked.time(family)?;

@@ -169,7 +169,7 @@ impl World {
                     let version = (moment == "past").then_some(version);
                     self.ask(query, version).map(drop)
                 };
-                // Images of the past are made when it is asked about.
+                // Cached pages of the past are made when it is asked about.
                 cap.settle(&self.graph, &mut ask)?;
                 let times = cap.time(&mut ask)?;
                 #[allow(clippy::cast_precision_loss)]
@@ -296,7 +296,7 @@ fn accounts(world: &mut World) -> anyhow::Result<Vec<Compared>> {
     let last = world.graph.latest();
     let time = Duration::from_secs_f64(world.settings.seconds);
     let mut compared = Vec::new();
-    // At first the past is read from rows, while its images are being built.
+    // At first the past is read from rows, while its cached pages are being built.
     for moment in ["now", "at first", "past"] {
         let mut took = [0.0; 2];
         for (took, label) in took.iter_mut().zip(["Deep", "Shallow"]) {

@@ -1,6 +1,6 @@
 //! What each of our settings of RocksDB is worth: the same work on a store in which one of them is otherwise.
 //!
-//! There are no read images, and the cache of blocks holds a part of the graph, so that reads go to the files.
+//! There are no cached pages, and the cache of blocks holds a part of the graph, so that reads go to the files.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use retrograph_graph::kv::{
     Family, RocksOptions, RocksResources, RocksStore, StoreStatistics, WriteBatch,
 };
 use retrograph_graph::value::Value;
-use retrograph_graph::{CommitInfo, Graph, GraphOptions, ImageMemory, ImageOptions};
+use retrograph_graph::{CommitInfo, Graph, GraphOptions, ImageMemory, PageCacheOptions};
 
 use crate::measure::Cap;
 use crate::resources::compacted_bytes;
@@ -261,12 +261,12 @@ impl Store {
             ..RocksOptions::default()
         };
         let rows = Arc::new(RocksStore::open(directory.path(), &options)?);
-        let images = ImageOptions {
+        let page_cache = PageCacheOptions {
             memory: ImageMemory::new(0),
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         };
         let options = GraphOptions {
-            images,
+            page_cache,
             ..GraphOptions::default()
         };
         let settings = EngineSettings {

@@ -52,7 +52,7 @@ pub enum Asked {
         /// The graph.
         graph: String,
     },
-    /// The same, with all read images built. Each read is asked some questions to warm up, and others once; prints the
+    /// The same, with all cached pages built. Each read is asked some questions to warm up, and others once; prints the
     /// nanoseconds that these took together.
     Once {
         /// The directory.

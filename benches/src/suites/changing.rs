@@ -10,7 +10,7 @@ use retrograph_engine::{Collected, Engine, EngineSettings, Output, Parameters, R
 use retrograph_graph::kv::{RocksOptions, RocksStore};
 use retrograph_graph::{Graph, GraphOptions};
 
-/// Measures what changes cost that the read images have not absorbed yet.
+/// Measures what changes cost that the cached pages have not absorbed yet.
 #[derive(Parser)]
 pub struct Settings {
     /// The nodes of the graph; a tenth of them is measured too.
@@ -114,7 +114,7 @@ fn measure(nodes: u32) -> anyhow::Result<String> {
     let store = RocksStore::open(directory.path(), &RocksOptions::default())?;
     let mut options = GraphOptions::default();
     // Else the changes would be absorbed after two seconds without another.
-    options.images.background = false;
+    options.page_cache.background = false;
     let asked = Asked {
         engine: Engine::new(EngineSettings {
             cores: 1,

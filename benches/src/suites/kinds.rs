@@ -150,7 +150,7 @@ const QUESTIONS: [(&str, &str); 8] = [
 /// What is written at the end.
 const UPDATE: &str = "MATCH (a:X) CALL (a) { SET a.y = 1 WITH a MATCH (a)-[r]->() WHERE r.w < 20 SET r.y = 1 } IN TRANSACTIONS";
 
-/// The answers of a graph. Its figures are the milliseconds of each, the seconds of writing and of updating it, and the megabytes of its read images.
+/// The answers of a graph. Its figures are the milliseconds of each, the seconds of writing and of updating it, and the megabytes of its cached pages.
 #[derive(Default)]
 struct Measured {
     answers: Vec<Vec<Vec<Output>>>,

@@ -5,7 +5,7 @@ use std::fmt;
 use retrograph_engine::rules::Stress;
 use retrograph_engine::{Parameters, RuleSettings};
 
-/// The comment that says that the engine reads through images.
+/// The comment that says that the engine reads through cached pages.
 const IMAGES: &str = "// with read images";
 
 /// How the comment begins that gives the settings of the rules.
@@ -24,8 +24,8 @@ pub struct Case {
     pub parameters: Parameters,
     /// The optimiser rules that the engine uses.
     pub rules: RuleSettings,
-    /// Whether the engine reads through images of the whole graph.
-    pub has_images: bool,
+    /// Whether the engine reads through cached pages of the whole graph.
+    pub has_page_cache: bool,
 }
 
 impl Case {
@@ -42,12 +42,12 @@ impl Case {
             query: String::new(),
             parameters,
             rules: RuleSettings::default(),
-            has_images: false,
+            has_page_cache: false,
         };
         let mut open: Option<Vec<String>> = None;
         for line in text.lines() {
             let line = line.trim().trim_end_matches(';');
-            case.has_images |= line == IMAGES;
+            case.has_page_cache |= line == IMAGES;
             if let Some(rules) = line.strip_prefix(RULES) {
                 case.rules = read_rules(rules)?;
             }
@@ -143,7 +143,7 @@ impl fmt::Display for Case {
                 writeln!(f, ":param {name} => {value}")?;
             }
         }
-        if self.has_images {
+        if self.has_page_cache {
             writeln!(f, "{IMAGES}")?;
         }
         if self.rules != RuleSettings::default() {

@@ -206,9 +206,9 @@ pub fn run(settings: Settings, progress: &mut dyn FnMut(&Report)) -> anyhow::Res
         let mut graph = Generator::new(settings.seed, first);
         let is_mixed = graph.chance(1, 2);
         graph.set_mixed(is_mixed);
-        let has_images = graph.chance(1, 4);
+        let has_page_cache = graph.chance(1, 4);
         let begun = Instant::now();
-        let mut world = World::new(parameters(), has_images)?;
+        let mut world = World::new(parameters(), has_page_cache)?;
         report.worlds += 1;
         let commits = match graph.chance(1, 4) {
             true => graph.timed_graph(),
@@ -260,7 +260,7 @@ fn case_of(world: &World, query: String, rules: RuleSettings) -> Case {
         query,
         parameters: world.parameters().clone(),
         rules,
-        has_images: world.has_images(),
+        has_page_cache: world.has_page_cache(),
     }
 }
 

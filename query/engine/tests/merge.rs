@@ -342,9 +342,9 @@ fn profiled(graph: &Arc<Graph>, text: &str) -> (u64, Vec<Vec<Output>>) {
 
 #[test]
 fn what_held_before_the_graph_is_merged_by_the_index() {
-    // Without read images the store counts each row that is passed.
+    // Without cached pages the store counts each row that is passed.
     let mut options = GraphOptions::default();
-    options.images.memory = ImageMemory::new(0);
+    options.page_cache.memory = ImageMemory::new(0);
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
     run(&graph, SET_UP[0]).unwrap();
     let merge = "UNWIND range(1, 300) AS id MERGE (n:N {id: id}) VALID FROM date('1990-01-01') RETURN id(n)";

@@ -9,7 +9,7 @@ use retrograph_engine::{
 };
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::MemoryStore;
-use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
+use retrograph_graph::{Graph, GraphOptions, ImageMemory, PageCacheOptions};
 
 /// Several blocks of nodes and of relationships, then changes of every kind. The last ones are few, and stay in deltas.
 const HISTORY: [&str; 8] = [
@@ -71,14 +71,14 @@ const QUERIES: [&str; 37] = [
 ];
 
 fn graph(memory: ImageMemory) -> Arc<Graph> {
-    let images = ImageOptions {
+    let page_cache = PageCacheOptions {
         memory,
         misses: 1,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     };
     let options = GraphOptions {
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap()

@@ -9,7 +9,7 @@ use retrograph_engine::{Collected, Engine, EngineSettings, Output, Parameters, R
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::text::to_text;
-use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions, Reads};
+use retrograph_graph::{Graph, GraphOptions, ImageMemory, PageCacheOptions, Reads};
 
 struct World {
     engine: Engine,
@@ -18,12 +18,12 @@ struct World {
 
 impl World {
     fn new() -> Self {
-        Self::with(ImageOptions::default())
+        Self::with(PageCacheOptions::default())
     }
 
-    fn with(images: ImageOptions) -> Self {
+    fn with(page_cache: PageCacheOptions) -> Self {
         let options = GraphOptions {
-            images,
+            page_cache,
             ..GraphOptions::default()
         };
         Self {
@@ -360,12 +360,12 @@ fn undoing_brings_back_what_was_believed_of_every_time_and_changes_no_past() {
 }
 
 /// Pages that are built only when a test says so, and replaced after few changes.
-fn pages_on_demand() -> ImageOptions {
-    ImageOptions {
+fn pages_on_demand() -> PageCacheOptions {
+    PageCacheOptions {
         misses: 1,
         delta_rows: 2,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     }
 }
 
@@ -373,9 +373,9 @@ fn pages_on_demand() -> ImageOptions {
 fn pages_and_indexes_of_any_age_change_no_row_of_a_range() {
     let mut compared = 0;
     for seed in 0..24 {
-        let plain = World::with(ImageOptions {
+        let plain = World::with(PageCacheOptions {
             memory: ImageMemory::new(0),
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         });
         let (paged, mut random) = (
             World::with(pages_on_demand()),
@@ -517,7 +517,7 @@ fn without_stated_times_what_held_is_what_was_in_force() {
 
 #[test]
 fn a_range_has_every_version_while_commits_and_pages_come() {
-    let world = World::with(ImageOptions {
+    let world = World::with(PageCacheOptions {
         background: true,
         ..pages_on_demand()
     });

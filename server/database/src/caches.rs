@@ -6,7 +6,7 @@ use retrograph_graph::kv::RocksResources;
 /// The most bytes of each cache, for all graphs of the database together. What queries take is not among them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Caches {
-    /// Read images; with 0 there are none.
+    /// Cached pages; with 0 there are none.
     pub image_bytes_max: usize,
     /// Blocks of files of rows.
     pub block_bytes_max: usize,
@@ -45,14 +45,14 @@ impl Caches {
 /// What the graphs of a database share.
 #[derive(Clone)]
 pub(crate) struct SharedCaches {
-    pub(crate) images: ImageMemory,
+    pub(crate) page_cache: ImageMemory,
     pub(crate) rows: RocksResources,
 }
 
 impl SharedCaches {
     pub(crate) fn new(caches: &Caches) -> Self {
         Self {
-            images: ImageMemory::new(caches.image_bytes_max),
+            page_cache: ImageMemory::new(caches.image_bytes_max),
             rows: RocksResources::new(caches.block_bytes_max, caches.write_buffer_bytes_max),
         }
     }

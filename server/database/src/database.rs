@@ -14,9 +14,9 @@ use retrograph_engine::{
 };
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::graph::Freeze;
+use retrograph_graph::incarnation::{Kept, Wanted};
 use retrograph_graph::kv::RocksOptions;
-use retrograph_graph::turns::{Kept, Wanted};
-use retrograph_graph::{Graph, GraphOptions, GraphRead, ImageOptions};
+use retrograph_graph::{Graph, GraphOptions, GraphRead, PageCacheOptions};
 use retrograph_raft::{DriverOptions, GroupId, LogOptions, LogStore, MemberId};
 use retrograph_runtime::{Task, Tasks};
 
@@ -118,7 +118,7 @@ pub struct Database {
     pub(crate) levels: Levels,
     pub(crate) count_elsewhere: OnceLock<CountElsewhere>,
     pub(crate) clearance: Clearance,
-    /// The turns with which groups begin when they are opened.
+    /// The incarnation entries with which groups begin when they are opened.
     pub(crate) due: Mutex<HashMap<GroupId, Wanted>>,
     pub(crate) own_since: Latest<HashMap<GroupId, OwnSince>>,
     pub(crate) others: Others,
@@ -288,7 +288,7 @@ impl Database {
             keyring: &keyring,
             freeze: None,
             is_loading: false,
-            turn: due.remove(&SYSTEM_GROUP),
+            incarnation_entry: due.remove(&SYSTEM_GROUP),
         };
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
         keyring.follow(system.graph());
@@ -597,7 +597,7 @@ impl Database {
             keyring: &self.keyring,
             freeze: Some(self.freeze_of(id)),
             is_loading,
-            turn: self.due.lock().get(&id).copied(),
+            incarnation_entry: self.due.lock().get(&id).copied(),
         };
         let group = opening.open(id, &info.name)?;
         self.due.lock().remove(&id);
@@ -620,7 +620,7 @@ fn refuse_member(path: &Path) -> Result<(), DatabaseError> {
     }
 }
 
-/// Which graphs begin with a [turn](retrograph_graph::turns) when a data directory is opened.
+/// Which graphs begin with an [incarnation entry](retrograph_graph::incarnation) when a data directory is opened.
 pub(crate) enum Turning {
     /// These, and those that share their salt keys.
     Due(HashMap<GroupId, Wanted>),
@@ -649,7 +649,7 @@ struct Opening<'a> {
     keyring: &'a Arc<MemberKeyring>,
     freeze: Option<Freeze>,
     is_loading: bool,
-    turn: Option<Wanted>,
+    incarnation_entry: Option<Wanted>,
 }
 
 impl Opening<'_> {
@@ -676,9 +676,9 @@ impl Opening<'_> {
         let options = GraphOptions {
             clock,
             index_builder: Some(self.notifier.waker()),
-            images: ImageOptions {
-                memory: self.caches.images.clone(),
-                ..ImageOptions::default()
+            page_cache: PageCacheOptions {
+                memory: self.caches.page_cache.clone(),
+                ..PageCacheOptions::default()
             },
             closer: self.member.map(|_| self.closer.of(id)),
             can_apply: Some(self.levels.for_graph()),
@@ -691,12 +691,12 @@ impl Opening<'_> {
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);
-        if let Some(mut turn) = self.turn {
+        if let Some(mut incarnation_entry) = self.incarnation_entry {
             // What a store has applied was committed.
-            if let Kept::Index(index) = &mut turn.kept {
+            if let Kept::Index(index) = &mut incarnation_entry.kept {
                 *index = graph.applied().index.max(*index);
             }
-            graph.want_turn(turn);
+            graph.want_incarnation_entry(incarnation_entry);
         }
         let (log, images) = (Arc::clone(self.log), place.images());
         let group = Group::connect(name, Arc::clone(&graph), place, |machine| {

@@ -13,12 +13,12 @@ use std::time::{Duration, Instant};
 
 use retrograph_engine::functions::version_named;
 use retrograph_engine::{Collected, Parameters, QueryError, RunOptions};
-use retrograph_graph::entry::TURN_LEVEL;
+use retrograph_graph::entry::INCARNATION_LEVEL;
 use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
+use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_graph::kv::StoreError;
 use retrograph_graph::rule::{RuleDefinition, RuleKind};
-use retrograph_graph::turns::{Cause, Kept, Wanted};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
 use retrograph_raft::{GroupId, take_over};
@@ -116,7 +116,7 @@ impl Database {
         let version = moment
             .map(|moment| version_named(&read, original.now().0, moment).map_err(ForkError::from));
         let version = version.transpose().map_err(failed)?;
-        let turn = self.turn_of_copy(source, &parent, &original)?;
+        let incarnation_entry = self.incarnation_entry_of_copy(source, &parent, &original)?;
         let (inheritance, ruling) = match self.has_listed(&parent)? {
             true => (Inheritance::Graph(parent.group), self),
             false => (
@@ -138,9 +138,9 @@ impl Database {
         };
         let mut info = registry::reserve(&self.engine, system, to, by.clone())?;
         let group = GroupId(info.group);
-        if let Some(turn) = turn {
+        if let Some(incarnation_entry) = incarnation_entry {
             info.incarnation = incarnation;
-            self.due.lock().insert(group, turn);
+            self.due.lock().insert(group, incarnation_entry);
         }
         self.unfinished.lock().insert(group);
         let copied = self.copy_graph(source, &parent, &info);
@@ -186,17 +186,21 @@ impl Database {
         Ok(made)
     }
 
-    /// The turn with which a copy of a graph begins. While its format is held back there is none, and the copy and its
+    /// The incarnation entry with which a copy of a graph begins. While its format is held back there is none, and the copy and its
     /// parent get new keys once it is released.
-    fn turn_of_copy(
+    fn incarnation_entry_of_copy(
         &self,
         source: &Self,
         parent: &GraphInfo,
         original: &Graph,
     ) -> Result<Option<Wanted>, DatabaseError> {
-        let (is_fork, has_turns) = (std::ptr::eq(self, source), !original.turns().is_empty());
-        if !(self.system.graph().can_apply(TURN_LEVEL) || is_fork && has_turns) {
-            if has_turns {
+        let (is_fork, has_incarnation_entries) = (
+            std::ptr::eq(self, source),
+            !original.incarnation_entries().is_empty(),
+        );
+        if !(self.system.graph().can_apply(INCARNATION_LEVEL) || is_fork && has_incarnation_entries)
+        {
+            if has_incarnation_entries {
                 return Err(DatabaseError::FormatHeld {
                     name: parent.name.to_string(),
                 });

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::ids::{ElementId, Version};
+use retrograph_graph::incarnation::Cause;
 use retrograph_graph::kv::{Family, WriteBatch};
-use retrograph_graph::rows::meta::turn_key;
-use retrograph_graph::turns::Cause;
+use retrograph_graph::rows::meta::incarnation_entry_key;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_receipt::ReceiptId;
@@ -118,12 +118,18 @@ fn a_fork_names_its_parent_and_shows_neither_its_key_nor_its_queries() {
     let graph = database.graph("g").unwrap();
     let (head, key) = (graph.ledger_root(), graph.identity().unwrap().salt_key);
     let forked = fork(&database, "g", "a");
-    let turn = forked.turns()[0].clone();
-    assert_eq!((turn.cause, (turn.leaves, turn.root)), (Cause::Fork, head));
+    let incarnation_entry = forked.incarnation_entries()[0].clone();
+    assert_eq!(
+        (
+            incarnation_entry.cause,
+            (incarnation_entry.leaves, incarnation_entry.root)
+        ),
+        (Cause::Fork, head)
+    );
     let leaves = forked.leaves(0..head.0 + 1).unwrap().unwrap().concat();
     let row = forked
         .store()
-        .get(Family::Meta, &turn_key(head.0))
+        .get(Family::Meta, &incarnation_entry_key(head.0))
         .unwrap()
         .unwrap();
     for key in [&key[..], &row[row.len() - 32..]] {
@@ -136,12 +142,12 @@ fn a_fork_names_its_parent_and_shows_neither_its_key_nor_its_queries() {
     );
     drop((fork(&database, "g", "b"), fork(&database, "a", "c")));
     assert_eq!(salts(&database, &["g", "a", "b", "c"], 1).len(), 4);
-    assert!(graph.turns().is_empty());
+    assert!(graph.incarnation_entries().is_empty());
 
     let mut batch = WriteBatch::new();
     batch.put(
         Family::Meta,
-        &turn_key(head.0),
+        &incarnation_entry_key(head.0),
         &[&row[..row.len() - 1], &[!row[row.len() - 1]]].concat(),
     );
     forked.store().write(batch).unwrap();
@@ -150,7 +156,7 @@ fn a_fork_names_its_parent_and_shows_neither_its_key_nor_its_queries() {
             .check_rows()
             .unwrap_err()
             .to_string()
-            .contains("turns")
+            .contains("incarnation entries")
     );
 }
 
@@ -160,16 +166,22 @@ fn older_forks_and_their_parents_get_new_keys_once_the_format_is_released() {
     let folder = tempfile::tempdir().unwrap();
     Database::hold_formats(folder.path(), Some(5)).unwrap();
     let (database, _) = with_graph(folder.path());
-    assert!(fork(&database, "g", "a").turns().is_empty());
+    assert!(fork(&database, "g", "a").incarnation_entries().is_empty());
     assert_eq!(salts(&database, &["g", "a"], 1).len(), 1);
     drop(database);
-    assert!(open(folder.path()).graph("g").unwrap().turns().is_empty());
+    assert!(
+        open(folder.path())
+            .graph("g")
+            .unwrap()
+            .incarnation_entries()
+            .is_empty()
+    );
     Database::hold_formats(folder.path(), None).unwrap();
     for value in [2, 3] {
         let database = open(folder.path());
         assert_eq!(salts(&database, &["g", "a"], value).len(), 2);
         assert_eq!(
-            ["g", "a"].map(|name| database.graph(name).unwrap().turns().len()),
+            ["g", "a"].map(|name| database.graph(name).unwrap().incarnation_entries().len()),
             [1, 1]
         );
         assert_eq!(rows(&database, "a", "CALL graph.receipts()"), 0);

@@ -348,7 +348,7 @@ fn a_version_that_is_gone_is_told() {
 }
 
 #[test]
-fn answers_of_graphs_in_turns_are_stated_together() {
+fn answers_of_graphs_in_incarnation_entries_are_stated_together() {
     let directory = tempfile::tempdir().unwrap();
     let database = open(directory.path());
     let graphs = ["a", "b"].map(|name| database.create_graph(name).unwrap());

@@ -496,7 +496,7 @@ pub struct StepProfile {
     /// The most memory that it held.
     #[prost(uint64, tag = "3")]
     pub memory_bytes: u64,
-    /// How often it found a page of a read image.
+    /// How often it found a cached page.
     #[prost(uint64, tag = "4")]
     pub page_hits: u64,
     /// How often it read a row of the store.

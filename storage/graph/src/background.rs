@@ -1,7 +1,7 @@
 //! Threads that work behind those who read and write.
 //!
-//! All of them start here. Whoever simulates members in one thread starts none: images are off
-//! ([`ImageOptions::background`](crate::ImageOptions)), indexes are built by the commit that makes them
+//! All of them start here. Whoever simulates members in one thread starts none: cached pages are off
+//! ([`PageCacheOptions::background`](crate::PageCacheOptions)), indexes are built by the commit that makes them
 //! ([`GraphOptions::index_builder`](crate::GraphOptions)), the log is flushed by hand, and rows are in memory.
 
 use std::io;

@@ -21,7 +21,6 @@ use retrograph_ledger::{Hash, TreeReader};
 use crate::clock::{Clock, MachineClock};
 use crate::error::{ApplyError, GraphError};
 use crate::ids::{ElementId, SystemTime, Version};
-use crate::image::{ImageOptions, ImageStatistics};
 use crate::log::apply::{ApplyObserver, Verdict};
 use crate::log::commit::{CommitHeader, JobStep};
 use crate::log::commit_scan::{CommitScan, record_of};
@@ -31,6 +30,7 @@ use crate::log::marks::NotClosed;
 use crate::log::replica::Replica;
 use crate::log::replicate::Loopback;
 use crate::log::touch_index;
+use crate::page_cache::{PageCacheOptions, PageCacheStatistics};
 use crate::personal::SubjectKeys;
 use crate::proof::verify::Verified;
 use crate::read::{GraphRead, RawRead};
@@ -51,8 +51,8 @@ pub struct GraphOptions {
     pub clock: Arc<dyn Clock>,
     /// The identity of a graph that does not exist yet; ignored otherwise.
     pub genesis: Genesis,
-    /// How read images are kept.
-    pub images: ImageOptions,
+    /// How cached pages are kept.
+    pub page_cache: PageCacheOptions,
     /// Told when there is an index to be built; it must not wait, and have [`Graph::build_step`]
     /// called from elsewhere. Without it, the commit that creates an index also builds it.
     pub index_builder: Option<BuildWaker>,
@@ -120,7 +120,7 @@ impl Default for GraphOptions {
         Self {
             clock: Arc::new(MachineClock),
             genesis: Genesis::default(),
-            images: ImageOptions::default(),
+            page_cache: PageCacheOptions::default(),
             index_builder: None,
             closer: None,
             can_apply: None,
@@ -171,7 +171,7 @@ pub struct Graph {
     pub(crate) leader: ArcSwapOption<Leader>,
     /// Held while this member begins to lead.
     pub(crate) beginning: Mutex<()>,
-    /// The turn with which its next leadership begins.
+    /// The incarnation entry with which its next leadership begins.
     pub(crate) wanted: Mutex<Option<crate::log::incarnation::Wanted>>,
     /// Those who lost and run again.
     pub(crate) line: Arc<Line>,
@@ -625,23 +625,23 @@ impl Graph {
         TreeReader::new(AllTiles(self.replica.load_full()))
     }
 
-    /// Builds the read images of everything that have not been built or have changed, as far as their memory
+    /// Builds the cached pages of everything that have not been built or have changed, as far as their memory
     /// reaches, and waits until they stand: reads are then fast from the first one on.
     ///
     /// Without this they are built in the background once reads repeat.
     pub fn warm(&self) -> Result<(), GraphError> {
         let replica = self.replica();
-        replica.images.warm(replica.everything())
+        replica.page_cache.warm(replica.everything())
     }
 
-    /// Builds the read images that reads have asked for, in the calling thread.
+    /// Builds the cached pages that reads have asked for, in the calling thread.
     pub fn build_images(&self) -> Result<(), GraphError> {
-        self.replica().images.build_requested()
+        self.replica().page_cache.build_requested()
     }
 
-    /// Forgets all read images.
+    /// Forgets all cached pages.
     pub fn clear_images(&self) {
-        self.replica().images.clear();
+        self.replica().page_cache.clear();
     }
 
     /// How many there are of something at the latest version, as [estimates](GraphRead::estimates) would say now.
@@ -650,10 +650,10 @@ impl Graph {
         self.replica.load().count_now(counted.statistic())
     }
 
-    /// What there is of read images.
+    /// What there is of cached pages.
     #[must_use]
-    pub fn image_statistics(&self) -> ImageStatistics {
-        self.replica().images.statistics()
+    pub fn image_statistics(&self) -> PageCacheStatistics {
+        self.replica().page_cache.statistics()
     }
 
     /// The store beneath, for maintenance.

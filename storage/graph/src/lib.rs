@@ -13,7 +13,7 @@
 //! | [`value`] | values, their order, and columns of them |
 //! | `log` | log entries, how a leader orders commits, and how a replica applies them |
 //! | `store` | the key-value store and the layout of every row |
-//! | `image` | the page cache above the store |
+//! | `page_cache` | the page cache above the store |
 //! | `schema` | names, indexes and constraints |
 //! | [`personal`] | personal properties, which are sealed before they enter the log |
 //! | `valid_time` | when in the world each state of an element holds |
@@ -25,8 +25,8 @@ pub mod clock;
 pub mod error;
 pub mod graph;
 pub mod ids;
-mod image;
 mod log;
+mod page_cache;
 pub mod personal;
 mod prefetch;
 mod proof;
@@ -42,12 +42,12 @@ pub mod visibility;
 pub use bulk::BulkLoader;
 pub use error::{ApplyError, CommitError, GraphError};
 pub use graph::{Applied, CommitRecord, Genesis, Graph, GraphOptions};
-pub use image::{ImageMemory, ImageOptions, ImageStatistics};
 pub use log::commit::{CommitHeader, CommitInfo, Committed, JobStep};
 pub use log::outcomes::CommitOutcome;
 pub use log::provenance::Provenance;
 pub use log::touched::TouchedCursor;
-pub use log::{apply, commit, effect, entry, incarnation as turns, replicate};
+pub use log::{apply, commit, effect, entry, incarnation, replicate};
+pub use page_cache::{ImageMemory, PageCacheOptions, PageCacheStatistics};
 pub use proof::digest::{Stretch, StretchEnd};
 pub use proof::disclosure::{ProvenEffect, ProvenProperty};
 pub use proof::receipts::{STATED_BYTES_MAX, StatedLeaf};

@@ -31,7 +31,7 @@ fn open(store: &Arc<MemoryStore>, log: &Loopback) -> Arc<Graph> {
         clock: Arc::new(ManualClock::new(SystemTime(NOW))),
         ..GraphOptions::default()
     };
-    options.images.background = false;
+    options.page_cache.background = false;
     let graph = Arc::new(Graph::open(Arc::clone(store) as _, options).unwrap());
     log.attach(&graph).unwrap();
     graph

@@ -9,8 +9,8 @@ use retrograph_graph::ids::{Direction, KeyId, NodeId, RelationshipId, TypeId, Ve
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    BLOCK_IDS, Column, CommitInfo, Expansion, Graph, GraphOptions, ImageMemory, ImageOptions,
-    Isolation, Reads, Sequence,
+    BLOCK_IDS, Column, CommitInfo, Expansion, Graph, GraphOptions, ImageMemory, Isolation,
+    PageCacheOptions, Reads, Sequence,
 };
 
 const SEQ: Sequence = Sequence(0);
@@ -41,20 +41,20 @@ fn values(number: i64) -> [Value; 2] {
 }
 
 impl Changing {
-    fn new(images: ImageOptions, seed: u64) -> Self {
+    fn new(page_cache: PageCacheOptions, seed: u64) -> Self {
         let background = false;
         Self::with(
-            ImageOptions {
+            PageCacheOptions {
                 background,
-                ..images
+                ..page_cache
             },
             seed,
         )
     }
 
-    fn with(images: ImageOptions, seed: u64) -> Self {
+    fn with(page_cache: PageCacheOptions, seed: u64) -> Self {
         let options = GraphOptions {
-            images,
+            page_cache,
             ..GraphOptions::default()
         };
         let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
@@ -154,7 +154,7 @@ impl Changing {
 
 #[test]
 fn pages_that_are_read_much_get_many_successors_and_all_versions_stay_in_memory() {
-    let [mut idle, mut busy] = [(); 2].map(|()| Changing::new(ImageOptions::default(), 1));
+    let [mut idle, mut busy] = [(); 2].map(|()| Changing::new(PageCacheOptions::default(), 1));
     assert_eq!(idle.run(0), 0);
     let built = busy.run(200);
     // One page of adjacency and two of columns; far more of each than a slot keeps.
@@ -167,11 +167,11 @@ fn pages_that_are_read_much_get_many_successors_and_all_versions_stay_in_memory(
 #[test]
 fn all_versions_are_right_whenever_the_first_page_is_left_behind() {
     for (seed, delta_rows) in [12, 30, 100].into_iter().enumerate() {
-        let images = ImageOptions {
+        let page_cache = PageCacheOptions {
             delta_rows,
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         };
-        let mut changing = Changing::new(images, seed as u64);
+        let mut changing = Changing::new(page_cache, seed as u64);
         changing.run(200);
         for state in &changing.states {
             changing.check(state);
@@ -181,14 +181,14 @@ fn all_versions_are_right_whenever_the_first_page_is_left_behind() {
 
 #[test]
 fn no_page_gets_a_successor_early_where_memory_is_full() {
-    let roomy = Changing::new(ImageOptions::default(), 1);
+    let roomy = Changing::new(PageCacheOptions::default(), 1);
     let bytes = roomy.graph.image_statistics().bytes;
     for (bytes, is_early) in [(100 * bytes, true), (bytes, false)] {
-        let images = ImageOptions {
+        let page_cache = PageCacheOptions {
             memory: ImageMemory::new(bytes),
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         };
-        let mut changing = Changing::new(images, 1);
+        let mut changing = Changing::new(page_cache, 1);
         let before = changing.built();
         changing.commit();
         for _ in 0..500 {
@@ -202,7 +202,7 @@ fn no_page_gets_a_successor_early_where_memory_is_full() {
 #[test]
 fn the_degrees_of_nodes_without_changes_cost_their_page_no_successor() {
     for commits in [1, 2, 10] {
-        let mut changing = Changing::new(ImageOptions::default(), 1);
+        let mut changing = Changing::new(PageCacheOptions::default(), 1);
         (0..commits).for_each(|_| changing.commit());
         let [(_, first), .., (_, last)] = &changing.states[..] else {
             panic!("there were commits");
@@ -223,7 +223,7 @@ fn the_degrees_of_nodes_without_changes_cost_their_page_no_successor() {
 
 #[test]
 fn readers_that_commits_overtake_are_right_while_a_thread_replaces_their_pages() {
-    let mut changing = Changing::with(ImageOptions::default(), 1);
+    let mut changing = Changing::with(PageCacheOptions::default(), 1);
     let before = changing.built();
     std::thread::scope(|scope| {
         let readers = [(); 2].map(|()| {
@@ -251,7 +251,7 @@ fn readers_that_commits_overtake_are_right_while_a_thread_replaces_their_pages()
 #[test]
 fn ids_of_many_blocks_have_their_pages_looked_up_once_and_replaced_if_they_change() {
     const BLOCKS: usize = 3;
-    let changing = Changing::new(ImageOptions::default(), 1);
+    let changing = Changing::new(PageCacheOptions::default(), 1);
     let (graph, key) = (Arc::clone(&changing.graph), changing.keys[0]);
     let transaction = graph.begin(Isolation::Snapshot);
     let node = |_| transaction.create_node(SEQ, &[], vec![(key, Value::Int(0))]);

@@ -12,7 +12,7 @@ use retrograph_graph::{
 
 const SEQ: Sequence = Sequence(0);
 
-/// Seven nodes, with or without read images.
+/// Seven nodes, with or without cached pages.
 fn nodes(is_warm: bool) -> (Arc<Graph>, Vec<NodeId>) {
     let graph = Graph::in_memory().unwrap();
     let transaction = graph.begin(Isolation::Snapshot);
@@ -65,7 +65,7 @@ fn any_end_that_is_deleted_before_or_meanwhile_fails_them() {
 #[test]
 fn a_rule_that_comes_before_or_meanwhile_fails_them() {
     let (graph, nodes) = nodes(true);
-    let [early, late, ruling] = [(); 3].map(|()| graph.begin(Isolation::Snapshot));
+    let [early, backdated, ruling] = [(); 3].map(|()| graph.begin(Isolation::Snapshot));
     join(&early, &nodes).unwrap();
     let targets = vec![Target::Type(ruling.type_id("T").unwrap())];
     let keys = vec![ruling.key_id("k").unwrap()];
@@ -74,13 +74,13 @@ fn a_rule_that_comes_before_or_meanwhile_fails_them() {
         .unwrap();
     ruling.commit(CommitInfo::default()).unwrap();
     let behind = graph.begin(Isolation::Snapshot);
-    join(&late, &nodes).unwrap();
+    join(&backdated, &nodes).unwrap();
     join(&behind, &nodes).unwrap();
     assert!(matches!(
         behind.check_statement(),
         Err(GraphError::PropertyMissing { .. })
     ));
-    for transaction in [early, late, behind] {
+    for transaction in [early, backdated, behind] {
         assert!(transaction.commit(CommitInfo::default()).is_err());
     }
 }

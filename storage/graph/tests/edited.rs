@@ -7,6 +7,7 @@ use retrograph_graph::Provenance;
 use retrograph_graph::commit::JobStep;
 use retrograph_graph::entry::Stated;
 use retrograph_graph::ids::{NodeId, SystemTime, Version};
+use retrograph_graph::incarnation::Wanted;
 use retrograph_graph::kv::{Family, MemoryStore, OrderedStore, WriteBatch};
 use retrograph_graph::replicate::Loopback;
 use retrograph_graph::rows::meta::{
@@ -15,7 +16,6 @@ use retrograph_graph::rows::meta::{
 use retrograph_graph::rows::{element_key, prefix_end};
 use retrograph_graph::rule::{IndexSort, RuleKind, Target};
 use retrograph_graph::transaction::{Transaction, Writing};
-use retrograph_graph::turns::Wanted;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphError, GraphOptions, Isolation, Period, Sequence};
 
@@ -118,7 +118,7 @@ fn of_all_kinds() -> Arc<Graph> {
                 .collect(),
         )
         .unwrap();
-    graph.want_turn(Wanted::KEY);
+    graph.want_incarnation_entry(Wanted::KEY);
     log.attach(&graph).unwrap();
     commit(&graph, plain(), |it| {
         it.delete_node(sequence, nodes[3]).unwrap()

@@ -13,7 +13,7 @@ use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
     CommitError, CommitInfo, Fulltext, Genesis, Graph, GraphError, GraphOptions, GraphRead,
-    ImageOptions, IndexSort, Isolation, RuleKind, Sequence, StepBounds, Target, TextIndex,
+    IndexSort, Isolation, PageCacheOptions, RuleKind, Sequence, StepBounds, Target, TextIndex,
     TextSearch, Transaction,
 };
 use retrograph_text::search::{best, search};
@@ -196,10 +196,10 @@ fn graph(segment_rows_min: u32) -> (Arc<Graph>, Names) {
             ..Genesis::default()
         },
         index_builder: Some(Arc::new(|| ())),
-        images: ImageOptions {
+        page_cache: PageCacheOptions {
             background: false,
             delta_rows: 8,
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         },
         ..GraphOptions::default()
     };

@@ -12,7 +12,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::vector::{Shape, Similarity};
 use retrograph_graph::{
     CommitError, CommitInfo, Found, Graph, GraphError, GraphOptions, GraphRead, ImageMemory,
-    ImageOptions, IndexSort, Isolation, RuleDefinition, RuleKind, Sequence, Sought, Target,
+    IndexSort, Isolation, PageCacheOptions, RuleDefinition, RuleKind, Sequence, Sought, Target,
     Transaction, VectorSettings,
 };
 
@@ -31,15 +31,15 @@ fn settings(similarity: Similarity) -> VectorSettings {
 
 /// Small pages that are built after the first miss, by hand.
 fn graph(neighbours_from: usize) -> Arc<Graph> {
-    let images = ImageOptions {
+    let page_cache = PageCacheOptions {
         misses: 1,
         delta_rows: 8,
         neighbours_from,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     };
     let options = GraphOptions {
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap()
@@ -580,14 +580,14 @@ fn a_search_conflicts_with_a_new_vector_and_with_nothing_else() {
 
 #[test]
 fn answers_are_right_while_writers_commit_and_the_graph_grows() {
-    let images = ImageOptions {
+    let page_cache = PageCacheOptions {
         misses: 1,
         delta_rows: 32,
         neighbours_from: 200,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     };
     let options = GraphOptions {
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
@@ -645,14 +645,14 @@ fn answers_are_right_while_writers_commit_and_the_graph_grows() {
 
 #[test]
 fn an_index_too_large_for_the_memory_is_answered_without_a_page() {
-    let images = ImageOptions {
+    let page_cache = PageCacheOptions {
         misses: 1,
         memory: ImageMemory::new(10_000),
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     };
     let options = GraphOptions {
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();

@@ -99,7 +99,7 @@ fn check(read: &GraphRead, all: &[NodeId], random: &mut SmallRng) {
 #[test]
 fn with_and_without_pages_changes_and_own_writes_and_in_the_past() {
     let mut options = GraphOptions::default();
-    options.images.background = false;
+    options.page_cache.background = false;
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
     let random = &mut SmallRng::seed_from_u64(1);
     let transaction = graph.begin(Isolation::Snapshot);
@@ -214,7 +214,7 @@ fn after_opening_one_pass_yields_the_pages_of_both_directions() {
     let store = Arc::new(MemoryStore::new());
     let open = || {
         let mut options = GraphOptions::default();
-        options.images.background = false;
+        options.page_cache.background = false;
         Graph::loopback(store.clone(), options).unwrap()
     };
     let graph = open();

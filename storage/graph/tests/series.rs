@@ -66,7 +66,7 @@ impl Series {
             clock: Arc::clone(&clock) as _,
             ..GraphOptions::default()
         };
-        options.images.background = false;
+        options.page_cache.background = false;
         let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
         let transaction = graph.begin(Isolation::Serializable);
         let (label, key) = (

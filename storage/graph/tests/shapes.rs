@@ -16,9 +16,9 @@ const NODES: u64 = 500;
 
 fn graph(memory_bytes: usize) -> Arc<Graph> {
     let mut options = GraphOptions::default();
-    options.images.memory = ImageMemory::new(memory_bytes);
-    options.images.spill_directory = Some(std::env::temp_dir());
-    options.images.background = false;
+    options.page_cache.memory = ImageMemory::new(memory_bytes);
+    options.page_cache.spill_directory = Some(std::env::temp_dir());
+    options.page_cache.background = false;
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
     commit(&graph, NODES, |transaction, _| {
         _ = transaction.create_node(always(), &[], vec![]).unwrap()

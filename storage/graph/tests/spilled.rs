@@ -8,8 +8,8 @@ use retrograph_graph::ids::{Direction, NodeId, RelationshipId, Version};
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
 use retrograph_graph::{
-    Column, CommitInfo, Expansion, Graph, GraphOptions, GraphRead, ImageMemory, ImageOptions,
-    Isolation, Reads, ScanCursor, Sequence,
+    Column, CommitInfo, Expansion, Graph, GraphOptions, GraphRead, ImageMemory, Isolation,
+    PageCacheOptions, Reads, ScanCursor, Sequence,
 };
 
 const SEQ: Sequence = Sequence(0);
@@ -39,9 +39,9 @@ fn values(number: u64) -> [Value; 7] {
     ]
 }
 
-fn graph(images: ImageOptions) -> Arc<Graph> {
+fn graph(page_cache: PageCacheOptions) -> Arc<Graph> {
     let options = GraphOptions {
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
@@ -62,21 +62,21 @@ fn graph(images: ImageOptions) -> Arc<Graph> {
     graph
 }
 
-fn spilling(background: bool) -> ImageOptions {
-    ImageOptions {
+fn spilling(background: bool) -> PageCacheOptions {
+    PageCacheOptions {
         memory: ImageMemory::new(MEMORY_BYTES),
         spill_directory: Some(std::env::temp_dir()),
         misses: 1,
         delta_rows: 8,
         background,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     }
 }
 
 fn without_pages() -> Arc<Graph> {
-    graph(ImageOptions {
+    graph(PageCacheOptions {
         memory: ImageMemory::new(0),
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     })
 }
 
@@ -175,7 +175,7 @@ fn spilled_pages_answer_without_a_row_and_follow_commits() {
 #[test]
 fn a_batch_is_right_that_is_about_more_spilled_pages_than_it_may_hold() {
     let options = GraphOptions {
-        images: spilling(false),
+        page_cache: spilling(false),
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
@@ -248,7 +248,7 @@ fn readers_are_right_while_pages_go_to_the_file_and_come_back() {
 fn without_a_file_pages_are_dropped() {
     let spill_directory = Some(std::env::temp_dir().join("there is no such directory"));
     let (dropping, plain) = (
-        graph(ImageOptions {
+        graph(PageCacheOptions {
             spill_directory,
             ..spilling(false)
         }),
@@ -265,9 +265,9 @@ fn without_a_file_pages_are_dropped() {
 
 #[test]
 fn a_replaced_page_goes_once_nobody_reads_it() {
-    let graph = graph(ImageOptions {
+    let graph = graph(PageCacheOptions {
         delta_rows: 8,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     graph.warm().unwrap();
     let before = graph.image_statistics().bytes;

@@ -340,7 +340,7 @@ fn open(store: &Arc<MemoryStore>, clock: &Arc<ManualClock>, log: &Loopback) -> A
         ..GraphOptions::default()
     };
     options.genesis.segment_rows_min = 1;
-    options.images.background = false;
+    options.page_cache.background = false;
     let store = Arc::clone(store) as Arc<dyn OrderedStore>;
     let graph = Arc::new(Graph::open(store, options).unwrap());
     log.attach(&graph).unwrap();

@@ -12,7 +12,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_graph::turns::Cause;
+use retrograph_graph::incarnation::Cause;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_identity::Rows;
 use retrograph_keyring::KeyRange;
@@ -152,14 +152,14 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
 
 /// The ids of the graphs that a graph was restored from. It has their receipts, whose openings are sealed under their keys.
 pub(crate) fn inherited(graph: &Graph) -> Vec<[u8; 16]> {
-    let turns = graph.turns();
-    let restores = turns
+    let incarnation_entries = graph.incarnation_entries();
+    let restores = incarnation_entries
         .iter()
         .rev()
-        .take_while(|turn| turn.cause != Cause::Fork);
+        .take_while(|incarnation_entry| incarnation_entry.cause != Cause::Fork);
     restores
-        .filter(|turn| turn.parent.0 != turn.incarnation.0)
-        .map(|turn| turn.parent.0)
+        .filter(|incarnation_entry| incarnation_entry.parent.0 != incarnation_entry.incarnation.0)
+        .map(|incarnation_entry| incarnation_entry.parent.0)
         .collect()
 }
 

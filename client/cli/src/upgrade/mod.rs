@@ -328,12 +328,12 @@ fn members(database: &Database, place: &Place) -> Result<Vec<Finding>, Failure> 
     }
     members.sort();
     let (count, successor) = (members.len(), members.first().map_or(0, |first| first.1));
-    let mut findings = Vec::from_iter((1..).zip(&members).map(|(turn, (leads, id, address, is_up))| {
+    let mut findings = Vec::from_iter((1..).zip(&members).map(|(incarnation_entry, (leads, id, address, is_up))| {
         let subject = format!("member {id}");
         match (leads, is_up) {
             (_, false) => Level::Blocker.of("order", &subject, format!("{address} is down; stopping another member could take the majority away")),
-            (true, _) if count > 1 => Level::Note.of("order", &subject, format!("{turn} of {count}: {address} leads; first run `cluster transfer-leader {successor}`")),
-            _ => Level::Note.of("order", &subject, format!("{turn} of {count}: {address}")),
+            (true, _) if count > 1 => Level::Note.of("order", &subject, format!("{incarnation_entry} of {count}: {address} leads; first run `cluster transfer-leader {successor}`")),
+            _ => Level::Note.of("order", &subject, format!("{incarnation_entry} of {count}: {address}")),
         }
     }));
     if count < 3 {

@@ -332,13 +332,14 @@ pub fn run(settings: Settings, plant: Option<Plant>) -> anyhow::Result<Report> {
     for first in (start..start + settings.count).step_by(QUERIES_PER_WORLD as usize) {
         let mut generator = Generator::new(settings.seed, first);
         let world = some_world(&mut generator)?;
-        let (policy, has_images) = (policy::some_policy(&mut generator), generator.chance(1, 2));
+        let (policy, has_page_cache) =
+            (policy::some_policy(&mut generator), generator.chance(1, 2));
         let history = History::of(&world)?;
-        let whole = Copy::of(&history, &history, has_images)?;
+        let whole = Copy::of(&history, &history, has_page_cache)?;
         let twin = Copy::of(
             &history.without_hidden(&policy, &whole)?,
             &history,
-            has_images,
+            has_page_cache,
         )?;
         let ids = Vec::from_iter(whole.ids.values().copied().map(element_id));
         let policy = (&Arc::new(policy), plant);

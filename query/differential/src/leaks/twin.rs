@@ -210,8 +210,12 @@ pub(super) struct Copy {
 
 impl Copy {
     /// Builds a history. The ids of elements and names follow from `whole`, so that they are equal in all its copies.
-    pub(super) fn of(history: &History, whole: &History, has_images: bool) -> anyhow::Result<Self> {
-        let (graph, clock) = empty_graph(has_images)?;
+    pub(super) fn of(
+        history: &History,
+        whole: &History,
+        has_page_cache: bool,
+    ) -> anyhow::Result<Self> {
+        let (graph, clock) = empty_graph(has_page_cache)?;
         let ids = reserve_ids(&graph, whole)?;
         let copy = Self { graph, clock, ids };
         let (engine, mut before) = (Engine::new(EngineSettings::default()), &BTreeMap::new());
@@ -246,7 +250,7 @@ impl Copy {
             })?;
             before = &commit.after;
         }
-        if has_images {
+        if has_page_cache {
             copy.graph.warm()?;
         }
         Ok(copy)

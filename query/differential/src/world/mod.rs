@@ -20,7 +20,7 @@ use retrograph_engine::{
 use retrograph_graph::clock::{Clock, ManualClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::MemoryStore;
-use retrograph_graph::{Graph, GraphOptions, ImageMemory, ImageOptions};
+use retrograph_graph::{Graph, GraphOptions, ImageMemory, PageCacheOptions};
 
 use crate::answer::{Lists, of_graph, of_output};
 use crate::case::Case;
@@ -73,17 +73,17 @@ impl Found {
 }
 
 /// An empty graph in memory, with the clock that gives its commits their times.
-pub(crate) fn empty_graph(has_images: bool) -> anyhow::Result<(Arc<Graph>, Arc<ManualClock>)> {
+pub(crate) fn empty_graph(has_page_cache: bool) -> anyhow::Result<(Arc<Graph>, Arc<ManualClock>)> {
     let clock = Arc::new(ManualClock::new(SystemTime(FIRST_INSTANT)));
-    // No thread builds images behind our back, so that a case goes the same way every time.
-    let images = ImageOptions {
-        memory: ImageMemory::new(if has_images { 64 << 20 } else { 0 }),
+    // No thread builds cached pages behind our back, so that a case goes the same way every time.
+    let page_cache = PageCacheOptions {
+        memory: ImageMemory::new(if has_page_cache { 64 << 20 } else { 0 }),
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     };
     let options = GraphOptions {
         clock: Arc::clone(&clock) as Arc<dyn Clock>,
-        images,
+        page_cache,
         ..GraphOptions::default()
     };
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options)?;
@@ -93,8 +93,8 @@ pub(crate) fn empty_graph(has_images: bool) -> anyhow::Result<(Arc<Graph>, Arc<M
 /// A graph on both sides.
 pub struct World {
     graph: Arc<Graph>,
-    /// Whether reads go through read images.
-    has_images: bool,
+    /// Whether reads go through cached pages.
+    has_page_cache: bool,
     clock: Arc<ManualClock>,
     /// What the clock shows.
     instant: i64,
@@ -130,13 +130,13 @@ impl World {
     ///
     /// # Errors
     /// The store failed.
-    pub fn new(parameters: Parameters, has_images: bool) -> anyhow::Result<Self> {
-        let (graph, clock) = empty_graph(has_images)?;
+    pub fn new(parameters: Parameters, has_page_cache: bool) -> anyhow::Result<Self> {
+        let (graph, clock) = empty_graph(has_page_cache)?;
         let latest = Arc::new(MemoryGraph::default());
         let version = graph.read_latest().version().0;
         Ok(Self {
             graph,
-            has_images,
+            has_page_cache,
             clock,
             instant: FIRST_INSTANT,
             engines: Vec::new(),
@@ -517,21 +517,21 @@ impl World {
         Ok(Verdict::Same)
     }
 
-    /// Keeps the state of the version that was just committed, and builds its read images.
+    /// Keeps the state of the version that was just committed, and builds its cached pages.
     fn note_version(&mut self) -> anyhow::Result<()> {
         self.versions
             .insert(self.graph.latest().0, Arc::clone(&self.latest));
         self.instants.insert(self.instant, Arc::clone(&self.latest));
-        if self.has_images {
+        if self.has_page_cache {
             self.graph.warm()?;
         }
         Ok(())
     }
 
-    /// Whether reads go through read images.
+    /// Whether reads go through cached pages.
     #[must_use]
-    pub fn has_images(&self) -> bool {
-        self.has_images
+    pub fn has_page_cache(&self) -> bool {
+        self.has_page_cache
     }
 
     /// The state that an open transaction sees.
@@ -564,7 +564,7 @@ impl Case {
     /// # Errors
     /// A statement of the setup cannot be run.
     pub fn check(&self) -> anyhow::Result<Verdict> {
-        let mut world = World::new(self.parameters.clone(), self.has_images)?;
+        let mut world = World::new(self.parameters.clone(), self.has_page_cache)?;
         self.check_in(&mut world)
     }
 
@@ -574,7 +574,7 @@ impl Case {
     /// # Errors
     /// A statement of the setup cannot be run.
     pub fn answer(&self) -> anyhow::Result<(Verdict, Vec<String>)> {
-        let mut world = World::new(self.parameters.clone(), self.has_images)?;
+        let mut world = World::new(self.parameters.clone(), self.has_page_cache)?;
         let verdict = self.check_in(&mut world)?;
         Ok((verdict, world.answer))
     }
@@ -585,7 +585,7 @@ impl Case {
     /// # Errors
     /// A statement of the setup cannot be run.
     pub fn check_against_wrong_graph(&self) -> anyhow::Result<Verdict> {
-        let mut world = World::new(self.parameters.clone(), self.has_images)?;
+        let mut world = World::new(self.parameters.clone(), self.has_page_cache)?;
         for commit in &self.commits {
             world.commit(commit)?;
         }

@@ -103,7 +103,7 @@ pub struct StepProfile {
     pub time: Duration,
     /// The most memory that it held: rows, groups, sets of nodes, or changes. Batches that pass are not counted.
     pub memory_bytes: u64,
-    /// How often it found a page of a read image.
+    /// How often it found a cached page.
     pub page_hits: u64,
     /// How often it read a row of the store.
     pub store_reads: u64,

@@ -23,7 +23,7 @@ use retrograph_engine::{
     RuleSet, RunOptions, Summary,
 };
 use retrograph_graph::kv::MemoryStore;
-use retrograph_graph::{Graph, GraphOptions, ImageOptions};
+use retrograph_graph::{Graph, GraphOptions, PageCacheOptions};
 
 type Rows = Vec<Vec<Output>>;
 
@@ -45,9 +45,9 @@ impl Runner {
         runner
     }
 
-    fn with_images(images: ImageOptions) -> Self {
+    fn with_page_cache(page_cache: PageCacheOptions) -> Self {
         let options = GraphOptions {
-            images,
+            page_cache,
             ..GraphOptions::default()
         };
         Self {

@@ -1,7 +1,7 @@
 //! What held at an instant is read by blocks and lists, also where it was told later.
 
 use retrograph_engine::{RunOptions, Summary};
-use retrograph_graph::ImageOptions;
+use retrograph_graph::PageCacheOptions;
 
 use super::{Rows, Runner, most_reads};
 
@@ -36,10 +36,10 @@ const IN_2015: &str = "FOR VALID_TIME AS OF date('2015-01-01')";
 
 /// A graph whose pages are built when the test says so.
 fn with_pages(statements: &[&str]) -> Runner {
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         background: false,
         misses: 1,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     for statement in statements {
         runner.rows(statement);

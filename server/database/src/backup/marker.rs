@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use retrograph_graph::ids::Version;
+use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_graph::kv::sync_directory;
-use retrograph_graph::turns::{Cause, Kept, Wanted};
 use retrograph_raft::GroupId;
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,7 @@ impl BackupNote {
         written.map_err(|error| DataDirError::io("write", &path, error))
     }
 
-    /// Opens the backup as a database of its own. After a crash it turns once more, which does no harm.
+    /// Opens the backup as a database of its own. After a crash it gets one more incarnation, which does no harm.
     pub(crate) fn take_over(
         &self,
         directory: DataDir,
@@ -117,7 +117,8 @@ impl Database {
             return Ok(());
         }
         let database = Self::open_to_read(path)?;
-        let is_backup = database.system.graph().turns().is_empty() && database.has_statements()?;
+        let is_backup = database.system.graph().incarnation_entries().is_empty()
+            && database.has_statements()?;
         drop(database);
         if is_backup && !DataDir::open(path, false)?.is_read_only() {
             BackupNote::default().write(path)?;

@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::entry::LEVEL;
 use retrograph_graph::graph::CanApply;
-use retrograph_graph::rows::meta::{POLICY_FORMAT, STORE_FORMAT, TURN_FORMAT};
+use retrograph_graph::rows::meta::{INCARNATION_FORMAT, POLICY_FORMAT, STORE_FORMAT};
 
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
@@ -111,10 +111,14 @@ impl Database {
             let is_parent = self
                 .group_named(&name)
                 .is_ok_and(|id| parents.contains(&id));
-            let turns = level.is_none_or(|level| level >= TURN_FORMAT)
+            let incarnation_entries = level.is_none_or(|level| level >= INCARNATION_FORMAT)
                 && group.graph().shares_key(is_parent);
             let stored = group.stored_format.unwrap_or(STORE_FORMAT);
-            let opened = stored.max(if turns { TURN_FORMAT } else { STORE_FORMAT });
+            let opened = stored.max(if incarnation_entries {
+                INCARNATION_FORMAT
+            } else {
+                STORE_FORMAT
+            });
             changes.push(FormatChange {
                 graph: name,
                 stored,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use retrograph_graph::turns::{Cause, Wanted};
+use retrograph_graph::incarnation::{Cause, Wanted};
 use retrograph_raft::{GroupId, MemberId, take_over_group};
 
 use super::recovery::kept_by;

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use retrograph_errors::chain;
 use retrograph_graph::ids::Version;
-use retrograph_graph::turns::Wanted;
+use retrograph_graph::incarnation::Wanted;
 use retrograph_raft::{GroupId, MemberId, ReplicatedGroup};
 use retrograph_runtime::{Schedule, Task};
 use tokio::task::JoinSet;
@@ -149,9 +149,9 @@ impl Database {
             }
             let graph = group.graph();
             if seen.sharing.contains(&id) {
-                graph.want_turn(Wanted::KEY);
+                graph.want_incarnation_entry(Wanted::KEY);
             }
-            if graph.is_leading() && graph.due_turn().is_some() {
+            if graph.is_leading() && graph.due_incarnation_entry().is_some() {
                 shared.group().lead_anew();
                 continue;
             }

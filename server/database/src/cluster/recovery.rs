@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use retrograph_graph::ids::{SystemTime, Version};
-use retrograph_graph::turns::{Cause, Kept, Wanted};
+use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_raft::LogError;
 use retrograph_raft::{
     Answering, GroupId, GroupOptions, LogOptions, LogStore, MemberId, Peer, Request, Transport,

@@ -24,9 +24,11 @@ impl Database {
         };
         let listed = self.own_since.get(self.system.graph())?;
         let made_as = graph
-            .turns()
+            .incarnation_entries()
             .first()
-            .map_or(identity.incarnation, |turn| turn.parent.1);
+            .map_or(identity.incarnation, |incarnation_entry| {
+                incarnation_entry.parent.1
+            });
         Ok(match group.and_then(|group| listed.get(&group)) {
             Some(OwnSince::Incarnation(since)) => *since,
             Some(OwnSince::Unsaid { is_restored: true }) => made_as.saturating_sub(1),

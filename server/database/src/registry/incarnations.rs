@@ -48,7 +48,7 @@ pub(crate) fn own_since(system: &Arc<Graph>) -> Result<HashMap<GroupId, OwnSince
 }
 
 /// The graphs that gave their salt keys to a fork or a restored copy, even to one that has been dropped since.
-/// Such a copy was made without a turn, and is listed as incarnation 1.
+/// Such a copy was made without an incarnation entry, and is listed as incarnation 1.
 pub(crate) fn sharing_parents(
     engine: &Engine,
     system: &Arc<Graph>,

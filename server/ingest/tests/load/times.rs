@@ -26,7 +26,7 @@ const NODES: [&str; 9] = [
     "CREATE CONSTRAINT FOR (p:P) REQUIRE p.id IS UNIQUE",
 ];
 
-/// Counts bulk batches, which it is told of as such where there are no read images.
+/// Counts bulk batches, which it is told of as such where there are no cached pages.
 #[derive(Default)]
 struct Batches(AtomicU64);
 
@@ -68,7 +68,7 @@ fn loaded(can_apply: bool, in_bulk: bool) -> (Vec<u64>, Vec<Vec<Vec<String>>>, u
         can_apply: Some(Arc::new(move |_| can_apply)),
         ..GraphOptions::default()
     };
-    options.images.memory = ImageMemory::new(0);
+    options.page_cache.memory = ImageMemory::new(0);
     let graph = Graph::loopback(Arc::new(MemoryStore::new()), options).unwrap();
     NODES.iter().for_each(|text| run(&graph, text));
     let (folder, batches) = (tempfile::tempdir().unwrap(), Arc::new(Batches::default()));

@@ -339,12 +339,12 @@ fn write_storage(out: &mut Exposition, database: &Database) {
     of_graphs(
         "retrograph_graph_image_bytes",
         "What its read images take.",
-        |graph| Some(graph.images.bytes as u64),
+        |graph| Some(graph.page_cache.bytes as u64),
     );
     of_graphs(
         "retrograph_graph_image_spilled_bytes",
         "What those take on disk for which there is no memory.",
-        |graph| Some(graph.images.spilled_bytes),
+        |graph| Some(graph.page_cache.spilled_bytes),
     );
     of_graphs(
         "retrograph_store_memtable_bytes",

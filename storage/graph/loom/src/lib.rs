@@ -1,4 +1,4 @@
-//! Model checks of how read images are published.
+//! Model checks of how cached pages are published.
 //!
 //! The sources under test are those of the store, compiled against the atomics of the model
 //! checker. They live in a package of their own so that checking them builds no other dependency:
@@ -7,9 +7,9 @@
 #![cfg(loom)]
 
 #[allow(dead_code, reason = "the store uses the rest")]
-#[path = "../../src/image/delta.rs"]
+#[path = "../../src/page_cache/delta.rs"]
 mod delta;
-#[path = "../../src/image/sync.rs"]
+#[path = "../../src/page_cache/sync.rs"]
 mod sync;
 
 /// The model has no caches.

@@ -207,7 +207,7 @@ impl Replica {
         self.begin_writing(version);
         self.store.ingest(&files)?;
         // Pages that nobody reads are not worth following so many changes.
-        let followed = self.images.are_in_use().then(|| {
+        let followed = self.page_cache.are_in_use().then(|| {
             let nodes = plan.touched.nodes.iter().map(|id| ElementId::from(*id));
             let relationships = plan.touched.relationships.iter().map(|id| (*id).into());
             nodes.chain(relationships).collect::<Vec<_>>()
@@ -229,7 +229,7 @@ impl Replica {
                 }
             }
         }
-        self.expect_images();
+        self.expect_pages();
         Ok(())
     }
 

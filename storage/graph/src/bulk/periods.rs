@@ -45,7 +45,7 @@ impl Periods {
         while reader.remaining() > 0 {
             let id = reader.varint("block")?.saturating_mul(BLOCK_IDS);
             let told = Told {
-                is_late: reader.signed("valid time")? < time.0,
+                is_backdated: reader.signed("valid time")? < time.0,
                 is_apart: reader.signed("valid time")? > time.0,
                 varies: false,
             };

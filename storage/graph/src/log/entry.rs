@@ -12,7 +12,7 @@
 //! lead    :=                                       the first entry of a leadership
 //! horizon := version                               the oldest version that can be read from now on
 //! statements := (id(16) public private)…           what was stated of answers: each public part is a leaf of the ledger
-//! turn    := see the turns module                  a new incarnation or salt key
+//! incarnation := see that module                    a new incarnation or salt key
 //! format  := number                                the store format that a program has to know from here on
 //! tier    := see the cold module                   files of the cold tier
 //! hold    := id case version description…          a legal hold
@@ -28,7 +28,7 @@
 //! the last applied entry is passed over. Those of format 1 have no such name, and follow whatever is there:
 //! the genesis entry, and everything in logs of older programs.
 
-use super::incarnation::Turn;
+use super::incarnation::IncarnationEntry;
 use crate::error::ApplyError;
 use crate::ids::{SystemTime, Version};
 use crate::schema::index_build::BuildStep;
@@ -50,15 +50,15 @@ pub const FORMAT: u8 = 2;
 /// 3: deletions that say where they come from.
 /// 4: bulk batches that state times.
 /// 5: bulk batches whose files are checked by their CRC.
-/// 6: turns.
+/// 6: incarnation entries.
 /// 7: entries that require a store format.
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
 /// 10: no new entry, but the store format of aliases.
 pub const LEVEL: u32 = 10;
 
-/// The level of [turns](super::incarnation).
-pub const TURN_LEVEL: u32 = 6;
+/// The level of [incarnation entries](super::incarnation).
+pub const INCARNATION_LEVEL: u32 = 6;
 
 /// The format of entries that name no leadership.
 const FORMAT_UNNAMED: u8 = 1;
@@ -79,7 +79,7 @@ const LEAD: u8 = 7;
 const HORIZON: u8 = 8;
 const STATEMENTS: u8 = 9;
 const TIMED_INGEST: u8 = 10;
-pub(crate) const TURN: u8 = 11;
+pub(crate) const INCARNATION: u8 = 11;
 const REQUIRED_FORMAT: u8 = 12;
 const TIER: u8 = 13;
 const HOLD: u8 = 14;
@@ -169,7 +169,7 @@ pub enum Entry<'a> {
     /// What was stated of answers.
     Statements(Vec<Stated<'a>>),
     /// A new incarnation or salt key.
-    Turn(Turn),
+    Incarnation(IncarnationEntry),
     /// The store format that a program has to know from here on.
     RequiredFormat(u32),
     /// Rows become cold, or cold files are replaced.
@@ -206,7 +206,7 @@ impl<'a> Entry<'a> {
             Self::Lead => LEAD,
             Self::Horizon(_) => HORIZON,
             Self::Statements(_) => STATEMENTS,
-            Self::Turn(_) => TURN,
+            Self::Incarnation(_) => INCARNATION,
             Self::RequiredFormat(_) => REQUIRED_FORMAT,
             Self::Tier(_) => TIER,
             Self::Hold(_) => HOLD,
@@ -265,7 +265,7 @@ impl<'a> Entry<'a> {
             }
             Self::Build(step) => step.encode(&mut out),
             Self::Lead => {}
-            Self::Turn(turn) => turn.encode(&mut out),
+            Self::Incarnation(incarnation_entry) => incarnation_entry.encode(&mut out),
             Self::Tier(change) => change.encode(&mut out),
             Self::Hold(hold) => hold.encode(&mut out),
             Self::Release(id) => put_bytes(id.as_bytes(), &mut out),
@@ -338,7 +338,7 @@ impl<'a> Entry<'a> {
             },
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
             LEAD => Self::Lead,
-            TURN => Self::Turn(Turn::decode(&mut reader)?),
+            INCARNATION => Self::Incarnation(IncarnationEntry::decode(&mut reader)?),
             TIER => Self::Tier(TierChange::decode(&mut reader)?),
             HOLD => Self::Hold(Hold::decode(&mut reader)?),
             RELEASE => Self::Release(read_text(&mut reader, "id of a hold")?),

@@ -1,18 +1,18 @@
-//! Turns: the entries with which a history that branches gets an identity and a salt key of its own.
+//! Incarnation entries: the entries with which a history that branches gets an identity and a salt key of its own.
 //!
 //! ```text
-//! turn := cause(1) id(16) incarnation parent-id(16) parent-incarnation kept leaves root(32) first key-hash(32) key(32)
+//! entry := cause(1) id(16) incarnation parent-id(16) parent-incarnation kept leaves root(32) first key-hash(32) key(32)
 //! ```
 //!
-//! A turn is a leaf of the ledger that names the tree head of the parent. The new key is not in the leaf, because
-//! auditors read leaves. A leadership proposes a turn before it takes transactions, so no transaction sees two keys.
+//! An incarnation entry is a leaf of the ledger that names the tree head of the parent. The new key is not in the leaf, because
+//! auditors read leaves. A leadership proposes an incarnation entry before it takes transactions, so no transaction sees two keys.
 //! Nothing older is rewritten: the key of a commit is found by its version.
 
 use std::sync::Arc;
 
 use retrograph_ledger::{Hash, leaf_hash};
 
-use super::entry::{Entry, TURN_LEVEL};
+use super::entry::{Entry, INCARNATION_LEVEL};
 use super::replica::Replica;
 use crate::error::GraphError;
 use crate::graph::{Genesis, Graph};
@@ -21,11 +21,11 @@ use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_u64};
 use crate::store::kv::{Family, OrderedStore};
 use crate::store::rows::entry::log_index_key;
-use crate::store::rows::meta::{Identity, turn_key};
+use crate::store::rows::meta::{Identity, incarnation_entry_key};
 
 const KEY_BYTES: usize = 32;
 
-/// Why a graph turns.
+/// Why a graph gets a new incarnation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Cause {
@@ -64,7 +64,7 @@ pub type Incarnation = ([u8; 16], u64);
 
 /// See the module.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Turn {
+pub struct IncarnationEntry {
     /// Why.
     pub cause: Cause,
     /// What the graph is from here on.
@@ -84,9 +84,9 @@ pub struct Turn {
     key: [u8; KEY_BYTES],
 }
 
-impl std::fmt::Debug for Turn {
+impl std::fmt::Debug for IncarnationEntry {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Turn")
+        f.debug_struct("IncarnationEntry")
             .field("cause", &self.cause)
             .field("incarnation", &self.incarnation)
             .field("parent", &self.parent)
@@ -95,7 +95,7 @@ impl std::fmt::Debug for Turn {
     }
 }
 
-impl Turn {
+impl IncarnationEntry {
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         out.push(self.cause as u8);
         for (id, incarnation) in [self.incarnation, self.parent] {
@@ -111,9 +111,9 @@ impl Turn {
     }
 
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let found = reader.u8("cause of a turn")?;
+        let found = reader.u8("cause of an incarnation entry")?;
         let unknown = DecodeError::Unknown {
-            what: "cause of a turn",
+            what: "cause of an incarnation entry",
             found,
             offset: 0,
         };
@@ -139,34 +139,42 @@ impl Turn {
     }
 }
 
-/// The leaf of a turn: its entry without the key.
+/// The leaf of an incarnation entry: its entry without the key.
 pub(crate) fn leaf_of(entry: &[u8]) -> &[u8] {
     &entry[..entry.len().saturating_sub(KEY_BYTES)]
 }
 
-/// Hands over the turns of a store in their order, each with the key and the value of its row.
+/// Hands over the incarnation entries of a store in their order, each with the key and the value of its row.
 pub(crate) fn each_stored(
     store: &dyn OrderedStore,
-    mut each: impl FnMut(Turn, &[u8], &[u8]) -> Result<(), GraphError>,
+    mut each: impl FnMut(IncarnationEntry, &[u8], &[u8]) -> Result<(), GraphError>,
 ) -> Result<(), GraphError> {
-    let mut rows = store.scan(Family::Meta, &turn_key(0), &turn_key(u64::MAX), false)?;
+    let mut rows = store.scan(
+        Family::Meta,
+        &incarnation_entry_key(0),
+        &incarnation_entry_key(u64::MAX),
+        false,
+    )?;
     while rows.valid() {
-        let Ok((_, Entry::Turn(turn))) = Entry::decode(0, rows.value()) else {
-            return Err(GraphError::corrupt("turn", "its row cannot be read"));
+        let Ok((_, Entry::Incarnation(incarnation_entry))) = Entry::decode(0, rows.value()) else {
+            return Err(GraphError::corrupt(
+                "incarnation entry",
+                "its row cannot be read",
+            ));
         };
-        each(turn, rows.key(), rows.value())?;
+        each(incarnation_entry, rows.key(), rows.value())?;
         rows.next();
     }
     Ok(rows.status()?)
 }
 
-pub(crate) fn load(store: &dyn OrderedStore) -> Result<Vec<Turn>, GraphError> {
-    let mut turns = Vec::new();
-    each_stored(store, |turn, _, _| {
-        turns.push(turn);
+pub(crate) fn load(store: &dyn OrderedStore) -> Result<Vec<IncarnationEntry>, GraphError> {
+    let mut incarnation_entries = Vec::new();
+    each_stored(store, |incarnation_entry, _, _| {
+        incarnation_entries.push(incarnation_entry);
         Ok(())
     })?;
-    Ok(turns)
+    Ok(incarnation_entries)
 }
 
 /// How much of a graph is sure to be its parent's, too.
@@ -180,7 +188,7 @@ pub enum Kept {
     Index(u64),
 }
 
-/// A turn that is still to be made.
+/// An incarnation entry that is still to be made.
 #[derive(Clone, Copy, Debug)]
 pub struct Wanted {
     /// Why.
@@ -203,10 +211,12 @@ impl Wanted {
 impl Replica {
     /// The key of the salts of a commit.
     pub(crate) fn salt_key_at(&self, version: Version) -> Result<[u8; KEY_BYTES], GraphError> {
-        let turns = self.turns.load();
-        let turn = turns.iter().rfind(|turn| turn.first <= version);
-        let key = turn
-            .map(|turn| turn.key)
+        let incarnation_entries = self.incarnation_entries.load();
+        let incarnation_entry = incarnation_entries
+            .iter()
+            .rfind(|incarnation_entry| incarnation_entry.first <= version);
+        let key = incarnation_entry
+            .map(|incarnation_entry| incarnation_entry.key)
             .or_else(|| Some(self.identity()?.salt_key));
         key.ok_or_else(|| GraphError::corrupt("identity", "it is missing"))
     }
@@ -228,25 +238,26 @@ impl Replica {
 }
 
 impl Graph {
-    /// The turns in its history, the oldest first.
+    /// The incarnation entries in its history, the oldest first.
     #[must_use]
-    pub fn turns(&self) -> Arc<Vec<Turn>> {
-        self.replica().turns.load_full()
+    pub fn incarnation_entries(&self) -> Arc<Vec<IncarnationEntry>> {
+        self.replica().incarnation_entries.load_full()
     }
 
-    /// Has the next leadership on this member begin with a turn, unless one is wanted already.
-    pub fn want_turn(&self, wanted: Wanted) {
+    /// Has the next leadership on this member begin with an incarnation entry, unless one is wanted already.
+    pub fn want_incarnation_entry(&self, wanted: Wanted) {
         self.wanted.lock().get_or_insert(wanted);
     }
 
-    /// The turn with which a leadership would begin now. A new key alone waits until all members can apply it.
+    /// The incarnation entry with which a leadership would begin now. A new key alone waits until all members can apply it.
     #[must_use]
-    pub fn due_turn(&self) -> Option<Wanted> {
+    pub fn due_incarnation_entry(&self) -> Option<Wanted> {
         let wanted = self.identity().map(|_| *self.wanted.lock())?;
         if wanted.is_some_and(|wanted| wanted.cause != Cause::Key) {
             return wanted;
         }
-        (self.shares_key(wanted.is_some()) && self.can_apply(TURN_LEVEL)).then_some(Wanted::KEY)
+        (self.shares_key(wanted.is_some()) && self.can_apply(INCARNATION_LEVEL))
+            .then_some(Wanted::KEY)
     }
 
     /// Whether the graph has the same salt key as another one: it is a copy or `has_copies`, and got no key of its own since.
@@ -254,9 +265,9 @@ impl Graph {
     pub fn shares_key(&self, has_copies: bool) -> bool {
         self.identity().is_some_and(|identity| {
             let has_own_key = self
-                .turns()
+                .incarnation_entries()
                 .last()
-                .is_some_and(|turn| turn.incarnation.0 == identity.graph);
+                .is_some_and(|incarnation_entry| incarnation_entry.incarnation.0 == identity.graph);
             !has_own_key && (has_copies || identity.incarnation > 1)
         })
     }
@@ -265,8 +276,11 @@ impl Graph {
     #[must_use]
     pub fn ledger_incarnation(&self) -> Option<u64> {
         let identity = self.identity()?;
-        let is_own = |turn: &Turn| turn.cause.is_in_place() && turn.incarnation.0 == identity.graph;
-        self.turns()
+        let is_own = |incarnation_entry: &IncarnationEntry| {
+            incarnation_entry.cause.is_in_place()
+                && incarnation_entry.incarnation.0 == identity.graph
+        };
+        self.incarnation_entries()
             .iter()
             .any(is_own)
             .then_some(identity.incarnation)
@@ -275,19 +289,25 @@ impl Graph {
     /// The incarnations whose place it has taken, the latest first, each with the last version that it has of them.
     #[must_use]
     pub fn predecessors(&self) -> Vec<(Incarnation, Version)> {
-        let (turns, mut kept) = (self.turns(), Version::MAX);
-        let own = turns.iter().rev();
-        let own = own.take_while(|turn| !matches!(turn.cause, Cause::Fork | Cause::Restore));
-        let replacing = own.filter(|turn| turn.cause != Cause::Key);
+        let (incarnation_entries, mut kept) = (self.incarnation_entries(), Version::MAX);
+        let own = incarnation_entries.iter().rev();
+        let own = own.take_while(|incarnation_entry| {
+            !matches!(incarnation_entry.cause, Cause::Fork | Cause::Restore)
+        });
+        let replacing = own.filter(|incarnation_entry| incarnation_entry.cause != Cause::Key);
         replacing
-            .map(|turn| {
-                kept = kept.min(turn.kept);
-                (turn.parent, kept)
+            .map(|incarnation_entry| {
+                kept = kept.min(incarnation_entry.kept);
+                (incarnation_entry.parent, kept)
             })
             .collect()
     }
 
-    pub(crate) fn turn_for(&self, wanted: Wanted, identity: &Identity) -> Result<Turn, GraphError> {
+    pub(crate) fn incarnation_entry_for(
+        &self,
+        wanted: Wanted,
+        identity: &Identity,
+    ) -> Result<IncarnationEntry, GraphError> {
         let (latest, (size, _)) = (self.latest(), self.ledger_root());
         let (kept, leaves) = match wanted.kept {
             Kept::All => (latest, size),
@@ -307,7 +327,7 @@ impl Graph {
             false => 0,
         };
         let key = Genesis::default().salt_key;
-        Ok(Turn {
+        Ok(IncarnationEntry {
             cause: wanted.cause,
             incarnation: (identity.graph, identity.incarnation + step),
             parent: wanted

@@ -285,10 +285,14 @@ impl Graph {
             number: 0,
         };
         log.propose(Entry::Lead.encode(Some(first)), None)?.wait()?;
-        if let Some(wanted) = self.due_turn() {
-            let turn = Entry::Turn(self.turn_for(wanted, &identity)?);
-            log.propose(turn.encode(Some(EntryId { number: 1, ..first })), None)?
-                .wait()?;
+        if let Some(wanted) = self.due_incarnation_entry() {
+            let incarnation_entry =
+                Entry::Incarnation(self.incarnation_entry_for(wanted, &identity)?);
+            log.propose(
+                incarnation_entry.encode(Some(EntryId { number: 1, ..first })),
+                None,
+            )?
+            .wait()?;
             *self.wanted.lock() = None;
         }
         let identity = replica.identity().unwrap_or(identity);

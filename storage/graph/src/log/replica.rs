@@ -17,14 +17,14 @@ use super::commit::CommitHeader;
 use super::commit_scan::record_of;
 use super::commit_times::CommitTimes;
 use super::incarnation;
-use super::incarnation::Turn;
+use super::incarnation::IncarnationEntry;
 use super::touch_index::TouchIndex;
 use super::version_cache::Moments;
 use crate::clock::Clock;
 use crate::error::GraphError;
 use crate::graph::{Applied, CommitRecord, GraphOptions};
 use crate::ids::{IndexId, LabelId, SystemTime, Version};
-use crate::image::{Everything, Images, ValuesOf};
+use crate::page_cache::{Everything, PageCache, ValuesOf};
 use crate::personal::lookup::Lookups;
 use crate::read::Summaries;
 use crate::read::statistics::sample::SampledDegrees;
@@ -53,7 +53,7 @@ pub(crate) struct Replica {
     pub machine: Mutex<Machine>,
     /// That of the machine, once the store has it.
     pub identity: ArcSwapOption<Identity>,
-    pub turns: ArcSwap<Vec<Turn>>,
+    pub incarnation_entries: ArcSwap<Vec<IncarnationEntry>>,
     /// The earliest version known to have a time of this database's clock. All later ones have one, too.
     pub observed_from: AtomicU64,
     pub catalog: Arc<ArcSwap<Catalog>>,
@@ -64,7 +64,7 @@ pub(crate) struct Replica {
     /// By index, once asked for: the elements that had other values before it than when it was complete.
     pub unindexed: Mutex<HashMap<IndexId, Arc<RoaringTreemap>>>,
     pub observers: ArcSwap<Vec<Arc<dyn ApplyObserver>>>,
-    pub images: Images,
+    pub page_cache: PageCache,
     /// The latest version whose rows have begun to be written.
     pub writing: Arc<AtomicU64>,
     /// The oldest version that can be read.
@@ -101,20 +101,20 @@ impl Replica {
         let applied = machine.applied();
         let writing = Arc::new(AtomicU64::new(applied.version.0));
         let cold = Cold::load(store.as_ref(), options)?;
-        let images = Images::new(
-            options.images.clone(),
+        let page_cache = PageCache::new(
+            options.page_cache.clone(),
             Arc::clone(&store),
             Arc::clone(&catalog),
             [&writing, &cold.boundary].map(Arc::clone),
             applied.version,
         );
         let mut observers: Vec<Arc<dyn ApplyObserver>> = Vec::new();
-        if images.are_on() {
-            observers.push(images.follower());
+        if page_cache.are_on() {
+            observers.push(page_cache.follower());
         }
         let replica = Self {
             identity: ArcSwapOption::new(machine.identity.clone()),
-            turns: ArcSwap::from_pointee(incarnation::load(store.as_ref())?),
+            incarnation_entries: ArcSwap::from_pointee(incarnation::load(store.as_ref())?),
             observed_from: AtomicU64::new(u64::MAX),
             machine: Mutex::new(machine),
             catalog,
@@ -123,7 +123,7 @@ impl Replica {
             distinct: Mutex::default(),
             degrees: Mutex::default(),
             observers: ArcSwap::from_pointee(observers),
-            images,
+            page_cache,
             writing,
             horizon: AtomicU64::new(read_horizon(store.as_ref())?.0),
             holds: ArcSwap::from_pointee(Holds::load(store.as_ref())?),
@@ -144,7 +144,7 @@ impl Replica {
             store,
         };
         replica.clean_ingest_directory(false)?;
-        replica.expect_images();
+        replica.expect_pages();
         Ok(replica)
     }
 
@@ -368,8 +368,8 @@ impl Replica {
 
     /// Has commits announced to those who observe another replica.
     pub fn observe_as(&self, other: &Self) {
-        // The first is each replica's own, if it keeps images.
-        let own = usize::from(other.images.are_on());
+        // The first is each replica's own, if it keeps cached pages.
+        let own = usize::from(other.page_cache.are_on());
         for observer in other.observers.load().iter().skip(own) {
             self.observe(Arc::clone(observer));
         }
@@ -377,18 +377,18 @@ impl Replica {
 
     /// Tells all observers that there are versions that were not announced one by one.
     pub fn announce_all(&self) {
-        let own = usize::from(self.images.are_on());
+        let own = usize::from(self.page_cache.are_on());
         for observer in self.observers.load().iter().skip(own) {
             observer.ingested(self.latest());
         }
     }
 
-    /// Says to the images what there is: after opening, and after a bulk batch.
-    pub fn expect_images(&self) {
-        self.images.expect(self.everything());
+    /// Tells the page cache what there is: after opening, and after a bulk batch.
+    pub fn expect_pages(&self) {
+        self.page_cache.expect(self.everything());
     }
 
-    /// All that there can be images of.
+    /// All that there can be cached pages of.
     pub fn everything(&self) -> Everything {
         let catalog = self.catalog.load();
         Everything {

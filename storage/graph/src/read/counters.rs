@@ -5,7 +5,7 @@ use std::cell::Cell;
 /// What a thread has read since it began, of all graphs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Reads {
-    /// How often it found a page of a read image. One page may answer for thousands of elements.
+    /// How often it found a cached page. One page may answer for thousands of elements.
     pub pages: u64,
     /// How often it looked a row up in a store, or moved a cursor.
     pub rows: u64,

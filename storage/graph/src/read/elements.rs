@@ -189,7 +189,7 @@ impl Replica {
         mut read: impl FnMut(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Option<T>> {
         let (space, id) = place(element);
-        if let Some(found) = self.images.record(space, id, version) {
+        if let Some(found) = self.page_cache.record(space, id, version) {
             let record = found.page.get(id % BLOCK_IDS, version.0);
             return record
                 .map(|bytes| read(&RecordRef::parse(bytes)?))
@@ -201,7 +201,7 @@ impl Replica {
     /// Whether an element has a record at a version. That of a page is not looked at.
     pub(crate) fn has_record(&self, element: ElementId, version: Version) -> Result<bool> {
         let (space, id) = place(element);
-        Ok(match self.images.record(space, id, version) {
+        Ok(match self.page_cache.record(space, id, version) {
             Some(found) => found.page.has(id % BLOCK_IDS, version.0),
             None => self.stored(version).element(element, |_| Ok(()))?.is_some(),
         })
@@ -315,7 +315,7 @@ impl RawRead {
     /// Prefetches a property of an element, so that the processor waits for it together with what is read before.
     pub fn prefetch_property(&self, element: ElementId, key: KeyId) {
         let (space, id) = place(element);
-        let pages = self.images().column_pages(space, key, self.rows);
+        let pages = self.page_cache().column_pages(space, key, self.rows);
         if let Some(page) = pages.peek(id / BLOCK_IDS) {
             page.prefetch(id % BLOCK_IDS, self.rows.0);
         }
@@ -328,7 +328,7 @@ impl RawRead {
         let (space, id) = place(element);
         let (block, local) = (id / BLOCK_IDS, id % BLOCK_IDS);
         if let Some(listed) = self
-            .images()
+            .page_cache()
             .column_pages(space, key, self.rows)
             .listed(block)
         {
@@ -337,7 +337,7 @@ impl RawRead {
                 false => listed.page.unchanged_value(local, self.rows.0),
             });
         }
-        if let Some(found) = self.images().column(space, key, block, self.rows) {
+        if let Some(found) = self.page_cache().column(space, key, block, self.rows) {
             return Ok(found.page.value(local, self.rows.0));
         }
         let value = self.record(element, |record| Ok(column_value(record, key)?))?;
@@ -377,7 +377,7 @@ impl RawRead {
 
     fn has_stored_label(&self, id: NodeId, label: LabelId) -> Result<bool> {
         self.note_ids(IdFact::HasLabel(label), [id.0]);
-        if let Some(found) = self.replica.images.label(label, self.rows) {
+        if let Some(found) = self.replica.page_cache.label(label, self.rows) {
             return Ok(found.page.contains(id, self.rows.0));
         }
         let set = SetRange::new(Family::Index, label_prefix(label));
@@ -389,7 +389,7 @@ impl RawRead {
     pub fn are_within_label(&self, ids: &[NodeId], label: LabelId) -> bool {
         let (first, last) = bounds(ids.iter().map(|id| id.0));
         let covers = |read: &Self| {
-            let page = (read.rows > Version(0)).then(|| self.images().label(label, read.rows));
+            let page = (read.rows > Version(0)).then(|| self.page_cache().label(label, read.rows));
             let page = page.flatten().filter(|_| first <= last);
             page.is_some_and(|found| found.page.covers(NodeId(first), NodeId(last)))
         };
@@ -417,17 +417,17 @@ impl RawRead {
             let each = verdicts.iter().zip(&*has);
             Vec::from_iter(each.map(|(verdict, has)| *has & (*verdict == wanted)))
         };
-        let [mut stored, mut late, mut unsure] =
+        let [mut stored, mut backdated, mut unsure] =
             [Verdict::Stored, Verdict::Newer, Verdict::Unsure].map(asked);
         self.have_stored_label(ids, label, &mut stored)?;
         if let Some(newer) = self.newer(Space::Nodes) {
-            newer.have_stored_label(ids, label, &mut late)?;
+            newer.have_stored_label(ids, label, &mut backdated)?;
         }
         for at in places_of(&verdicts, |verdict| verdict == Verdict::Unsure) {
             unsure[at] = unsure[at] && self.has_label(ids[at], label)?;
         }
         for (at, has) in has.iter_mut().enumerate().take(ids.len()) {
-            *has = stored[at] | late[at] | unsure[at];
+            *has = stored[at] | backdated[at] | unsure[at];
         }
         Ok(())
     }
@@ -437,7 +437,7 @@ impl RawRead {
         if !has.contains(&true) {
             return Ok(());
         }
-        let Some(found) = self.replica.images.label(label, self.rows) else {
+        let Some(found) = self.replica.page_cache.label(label, self.rows) else {
             for (id, has) in ids.iter().zip(has).filter(|(_, has)| **has) {
                 *has = self.has_stored_label(*id, label)?;
             }
@@ -457,7 +457,7 @@ impl RawRead {
     ) -> Result<()> {
         let pages = self
             .is_plain(Space::Relationships)
-            .then(|| self.images().ends_pages(self.rows));
+            .then(|| self.page_cache().ends_pages(self.rows));
         for id in ids {
             let ends = match pages
                 .as_ref()
@@ -480,7 +480,7 @@ impl RawRead {
     /// Type, start and end of a relationship, also of one that holds at other times only; `None` if there is none.
     pub fn ends(&self, id: RelationshipId) -> Result<Option<(TypeId, NodeId, NodeId)>> {
         let element = id.into();
-        if (self.written_in(Space::Relationships).is_some() || self.is_late(element))
+        if (self.written_in(Space::Relationships).is_some() || self.is_backdated(element))
             && let Seen::Own(state) = self.see(element)?
         {
             let state = self.seen_or_recorded(element, state)?;
@@ -488,7 +488,7 @@ impl RawRead {
         }
         self.note_record(element);
         let (block, local) = (id.0 / BLOCK_IDS, id.0 % BLOCK_IDS);
-        if let Some(found) = self.replica.images.ends(block, self.rows) {
+        if let Some(found) = self.replica.page_cache.ends(block, self.rows) {
             return Ok(found.page.get(local, self.rows.0));
         }
         self.record(element, |record| {
@@ -502,13 +502,13 @@ impl RawRead {
         for run in ids.chunk_by(|id, next| id.0 / BLOCK_IDS == next.0 / BLOCK_IDS) {
             let block = run[0].0 / BLOCK_IDS;
             // A relationship has one type, in whichever rows it is.
-            let rows = match self.has_late_in(Space::Relationships, block) {
+            let rows = match self.has_backdated_in(Space::Relationships, block) {
                 true => self.newer(Space::Relationships).unwrap_or(self).rows,
                 false => self.rows,
             };
             let is_written = self.is_written_within(Space::Relationships, block, block);
             let page = (!is_written)
-                .then(|| self.images().ends(block, rows))
+                .then(|| self.page_cache().ends(block, rows))
                 .flatten();
             if page.is_some() {
                 self.note_ids(IdFact::RelationshipRecord, run.iter().map(|id| id.0));

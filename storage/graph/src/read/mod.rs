@@ -38,7 +38,7 @@ pub use self::scan::selection::Selection;
 pub use self::scan::{RelationshipRow, ScanCursor};
 pub use self::statistics::churn::Churn;
 pub(crate) use self::valid_time::Moment;
-pub(crate) use self::valid_time::backdated_elements::{LateElements, Touches};
+pub(crate) use self::valid_time::backdated_elements::{BackdatedElements, Touches};
 pub(crate) use self::valid_time::summaries::Summaries;
 pub use self::valid_time::validity::Holding;
 use crate::error::GraphError;
@@ -46,8 +46,8 @@ use crate::graph::Graph;
 use crate::ids::{
     ElementId, IndexId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
 };
-use crate::image::Images;
 use crate::log::replica::Replica;
+use crate::page_cache::PageCache;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -227,8 +227,8 @@ impl RawRead {
         })
     }
 
-    pub(crate) fn images(&self) -> &Images {
-        &self.replica.images
+    pub(crate) fn page_cache(&self) -> &PageCache {
+        &self.replica.page_cache
     }
 
     fn stored(&self) -> Stored<'_> {

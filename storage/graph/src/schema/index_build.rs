@@ -17,7 +17,7 @@
 //!   nothing. So steps need no certification, and a build goes on after a crash where it stood.
 //! * While an index is populating, its rows are true rows of the present, though not all of them.
 //!   Versions before the end of the build are not answered from it, so a row that ends meanwhile
-//!   is removed and has no closed twin.
+//!   is removed and has no history row.
 //! * The step that finds nothing left makes the index answer, from the latest version on.
 //! * A value that is too long for an index ends the build: the index has *failed*, keeps no rows and
 //!   waits to be dropped.

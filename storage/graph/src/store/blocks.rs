@@ -1,5 +1,5 @@
 //! Blocks of ids: each of 4,096 ids belongs to one label set or one relationship type, so that
-//! pages of the store and of images stay nearly pure.
+//! pages of the store and of the page cache stay nearly pure.
 //!
 //! The leader hands ids out in memory; that a block was given to an owner is said in the entry
 //! that first uses it, so every member knows the owners and a new leader goes on behind the last

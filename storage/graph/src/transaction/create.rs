@@ -174,7 +174,7 @@ impl Transaction {
         may_be_gone: bool,
     ) -> Result<()> {
         let (replica, view) = (&self.state.replica, self.state.view);
-        let pages = replica.images.record_pages(Space::Nodes, view);
+        let pages = replica.page_cache.record_pages(Space::Nodes, view);
         let overlay = self.state.overlay.read_as_is();
         let mut shared = Vec::with_capacity(nodes.size_hint().0);
         let mut exists = |node: NodeId| {

@@ -168,7 +168,7 @@ impl Replica {
             having.is_none()
         };
         // A miss would have all pages built for one who only writes.
-        match self.images.built_index(rule, version) {
+        match self.page_cache.built_index(rule, version) {
             Some(found) => found.page.find(values, version.0, |node| look(node.into())),
             None => {
                 let end = prefix_end(start);
@@ -179,7 +179,7 @@ impl Replica {
                         false => ControlFlow::Break(()),
                     })
                 };
-                match self.images.built_sorted(rule, version) {
+                match self.page_cache.built_sorted(rule, version) {
                     Some(found) => found.page.scan((values, end), version.0, visit)?,
                     None => self
                         .stored(version)
@@ -264,7 +264,7 @@ impl Transaction {
         self.require((fact::index(start), fact::index(&end)));
         let TransactionState { replica, view, .. } = &*self.state;
         let rows = || replica.count_now(Statistic::Index(rule.id));
-        replica.images.note_check(rule, start, rows);
+        replica.page_cache.note_check(rule, start, rows);
         if self.has_stated_times() {
             let other = self.holder_beside(rule, start, element, holders)?;
             return other.map_or(Ok(()), |other| Err(self.taken(rule, element, other, state)));

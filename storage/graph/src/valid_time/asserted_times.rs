@@ -14,12 +14,12 @@ use parking_lot::{Mutex, RwLock};
 use super::timeline::Told;
 use crate::error::GraphError;
 use crate::ids::{SystemTime, TypeId, Version};
-use crate::read::{Among, LateElements, Touches};
+use crate::read::{Among, BackdatedElements, Touches};
 use crate::store::blocks::{BLOCK_IDS, Blocks, Space};
 use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::rows::closed::version_in;
 use crate::store::rows::meta::{
-    late_key, late_prefix, read_block_key, timed_block_key, timed_block_prefix,
+    backdated_key, backdated_prefix, read_block_key, timed_block_key, timed_block_prefix,
 };
 use crate::store::rows::prefix_end;
 
@@ -35,7 +35,7 @@ pub(crate) struct Stated {
     /// Whether elements of a space have other properties at other times.
     varies: [bool; 2],
     /// The versions whose commits say something of instants before them, ascending. Copies share them, as a view asks for none behind its own.
-    late: Arc<RwLock<Vec<Version>>>,
+    backdated: Arc<RwLock<Vec<Version>>>,
 }
 
 impl Stated {
@@ -75,15 +75,15 @@ impl Stated {
     }
 
     /// Whether the commit of a version says something of instants before it.
-    pub fn is_late(&self, version: Version) -> bool {
-        self.late.read().binary_search(&version).is_ok()
+    pub fn is_backdated(&self, version: Version) -> bool {
+        self.backdated.read().binary_search(&version).is_ok()
     }
 
     /// The first and the last of those after one version and up to another, if there is any.
-    pub fn late_bounds(&self, after: Version, last: Version) -> Option<[Version; 2]> {
-        let late = self.late.read();
-        let late = &late[places(&late, after.next()..last.next())];
-        Some([*late.first()?, *late.last()?])
+    pub fn backdated_bounds(&self, after: Version, last: Version) -> Option<[Version; 2]> {
+        let backdated = self.backdated.read();
+        let backdated = &backdated[places(&backdated, after.next()..last.next())];
+        Some([*backdated.first()?, *backdated.last()?])
     }
 }
 
@@ -93,15 +93,15 @@ fn places(versions: &[Version], range: Range<Version>) -> Range<usize> {
     place(range.start)..place(range.end.max(range.start))
 }
 
-/// How many sets of late elements are kept at hand.
-const LATE_SETS_MAX: usize = 8;
+/// How many sets of backdated elements are kept at hand.
+const BACKDATED_SETS_MAX: usize = 8;
 
-/// The elements that the commits between two late ones touched, these two among them.
-struct LateSet {
+/// The elements that the commits between two backdated ones touched, these two among them.
+struct BackdatedSet {
     between: [Version; 2],
     /// The first commit that its touches tell of, which may be an earlier one.
     known_from: Version,
-    elements: Arc<LateElements>,
+    elements: Arc<BackdatedElements>,
 }
 
 /// [`Stated`] of a replica, if there is any.
@@ -109,7 +109,7 @@ struct LateSet {
 pub(crate) struct StatedTimes {
     stated: ArcSwapOption<Stated>,
     /// The sets asked for last, the latest behind the others.
-    late: Mutex<VecDeque<LateSet>>,
+    backdated: Mutex<VecDeque<BackdatedSet>>,
 }
 
 impl StatedTimes {
@@ -126,18 +126,18 @@ impl StatedTimes {
             rows.next();
         }
         rows.status()?;
-        let prefix = late_prefix();
+        let prefix = backdated_prefix();
         let mut rows = store.scan(Family::Meta, &prefix, &prefix_end(&prefix), false)?;
         while rows.valid() {
-            stated.late.write().extend(version_in(rows.key(), 1));
+            stated.backdated.write().extend(version_in(rows.key(), 1));
             rows.next();
         }
         rows.status()?;
         let is_any =
-            !stated.late.read().is_empty() || stated.blocks.iter().any(|of| !of.is_empty());
+            !stated.backdated.read().is_empty() || stated.blocks.iter().any(|of| !of.is_empty());
         Ok(Self {
             stated: ArcSwapOption::new(is_any.then(|| Arc::new(stated))),
-            late: Mutex::default(),
+            backdated: Mutex::default(),
         })
     }
 
@@ -146,16 +146,16 @@ impl StatedTimes {
         self.stated.load_full()
     }
 
-    /// The elements that the late commits between two touched, of which the first has a time. `with` adds to the touches at hand that
+    /// The elements that the backdated commits between two touched, of which the first has a time. `with` adds to the touches at hand that
     /// lack the fewest those of the commits that they lack.
-    pub fn late_elements(
+    pub fn backdated_elements(
         &self,
         stated: &Stated,
         between: [Version; 2],
         time: SystemTime,
         with: impl FnOnce(&Touches, &[Version]) -> Result<Touches, GraphError>,
-    ) -> Result<Arc<LateElements>, GraphError> {
-        let mut sets = self.late.lock();
+    ) -> Result<Arc<BackdatedElements>, GraphError> {
+        let mut sets = self.backdated.lock();
         if let Some(at) = sets.iter().position(|set| set.between == between)
             && let Some(found) = sets.remove(at)
         {
@@ -163,11 +163,12 @@ impl StatedTimes {
             sets.push_back(found);
             return Ok(elements);
         }
-        let ([first, last], late) = (between, stated.late.read());
+        let ([first, last], backdated) = (between, stated.backdated.read());
         let around = |known: Range<Version>| {
-            [first..known.start, known.end..last.next()].map(|range| &late[places(&late, range)])
+            [first..known.start, known.end..last.next()]
+                .map(|range| &backdated[places(&backdated, range)])
         };
-        let lacking = |set: &LateSet| around(set.known_from..set.between[1].next());
+        let lacking = |set: &BackdatedSet| around(set.known_from..set.between[1].next());
         let usable = sets
             .iter()
             .filter(|set| (first..=last).contains(&set.between[1]));
@@ -185,18 +186,18 @@ impl StatedTimes {
             None => (Arc::default(), first, around(first..first).concat()),
         };
         // Commits go on meanwhile.
-        drop(late);
+        drop(backdated);
         let touches = match more.is_empty() {
             true => touches,
             false => Arc::new(with(&touches, &more)?),
         };
-        let elements = Arc::new(LateElements::new(touches, time));
-        sets.push_back(LateSet {
+        let elements = Arc::new(BackdatedElements::new(touches, time));
+        sets.push_back(BackdatedSet {
             between,
             known_from,
             elements: Arc::clone(&elements),
         });
-        if sets.len() > LATE_SETS_MAX {
+        if sets.len() > BACKDATED_SETS_MAX {
             sets.pop_front();
         }
         Ok(elements)
@@ -220,9 +221,9 @@ impl StatedTimes {
             .get()
             .map_or_else(Stated::default, Arc::unwrap_or_clone);
         for (space, id, told) in told {
-            if told.is_late && stated.late.read().last() != Some(&version) {
-                stated.late.write().push(version);
-                batch.put(Family::Meta, &late_key(version), &[]);
+            if told.is_backdated && stated.backdated.read().last() != Some(&version) {
+                stated.backdated.write().push(version);
+                batch.put(Family::Meta, &backdated_key(version), &[]);
             }
             if !told.is_apart {
                 continue;
@@ -244,10 +245,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_late_commits_only_those_are_read_that_no_set_has() {
+    fn of_backdated_commits_only_those_are_read_that_no_set_has() {
         let (times, stated) = (StatedTimes::default(), Stated::default());
         stated
-            .late
+            .backdated
             .write()
             .extend([2, 3, 5, 8, 9, 11, 12].map(Version));
         for (between, lacking) in [
@@ -260,11 +261,15 @@ mod tests {
             ([3, 12], &[11, 12]),
         ] {
             let mut read = Vec::new();
-            let found =
-                times.late_elements(&stated, between.map(Version), SystemTime(0), |_, more| {
+            let found = times.backdated_elements(
+                &stated,
+                between.map(Version),
+                SystemTime(0),
+                |_, more| {
                     read.extend(more.iter().map(|version| version.0));
                     Ok(Touches::default())
-                });
+                },
+            );
             assert!(found.is_ok());
             assert_eq!(read, lacking, "{between:?}");
         }
@@ -275,7 +280,7 @@ mod tests {
         let told = Told {
             is_apart: true,
             varies: false,
-            is_late: true,
+            is_backdated: true,
         };
         let times = StatedTimes::default();
         let [before, after] = [1, 2].map(|version| {
@@ -288,11 +293,11 @@ mod tests {
             times.get().unwrap()
         });
         assert!(
-            Arc::ptr_eq(&before.late, &after.late)
+            Arc::ptr_eq(&before.backdated, &after.backdated)
                 && Arc::ptr_eq(&before.blocks[0], &after.blocks[0])
         );
         assert_eq!(
-            before.late_bounds(Version(0), Version(1)),
+            before.backdated_bounds(Version(0), Version(1)),
             Some([Version(1); 2])
         );
     }

@@ -43,7 +43,7 @@ impl People {
         let numbers = (0..SAVED).step_by(2).map(|at| at * 7_919 % SAVED);
         let mut options = GraphOptions::default();
         // A page of the index would answer in place of fingerprints.
-        options.images.background = false;
+        options.page_cache.background = false;
         Self::of(numbers, options)
     }
 
@@ -356,7 +356,8 @@ fn transactions_that_check_many_values_get_the_page_of_the_index_if_there_is_roo
         (5_000, 0, 0),
     ] {
         let mut options = GraphOptions::default();
-        (options.images.memory, options.images.background) = (ImageMemory::new(memory), false);
+        (options.page_cache.memory, options.page_cache.background) =
+            (ImageMemory::new(memory), false);
         let mut people = People::of((0..NUMBERS).step_by(2), options);
         people.toggle(&(NUMBERS..NUMBERS + checks).collect());
         people.graph.build_images().unwrap();

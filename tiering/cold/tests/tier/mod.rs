@@ -12,7 +12,7 @@ use retrograph_graph::cold::{ColdFile, ColdTable};
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::replicate::Loopback;
-use retrograph_graph::{Genesis, Graph, GraphOptions, ImageOptions};
+use retrograph_graph::{Genesis, Graph, GraphOptions, PageCacheOptions};
 use retrograph_objects::Credentials;
 use tempfile::TempDir;
 
@@ -34,10 +34,10 @@ fn options(cold: Option<&Arc<ColdStore>>, has_pages: bool) -> GraphOptions {
             segment_rows_min: 2,
             ..Genesis::default()
         },
-        images: ImageOptions {
+        page_cache: PageCacheOptions {
             misses: if has_pages { 1 } else { u32::MAX },
             background: false,
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         },
         ..GraphOptions::default()
     }

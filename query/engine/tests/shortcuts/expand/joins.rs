@@ -1,7 +1,7 @@
 //! Hash joins.
 
 use retrograph_engine::RunOptions;
-use retrograph_graph::ImageOptions;
+use retrograph_graph::PageCacheOptions;
 
 use crate::shortcuts::{Runner, most_reads, most_rows};
 
@@ -320,10 +320,10 @@ fn a_query_of_many_clauses_does_not_run_out_of_stack() {
 
 #[test]
 fn a_few_nodes_are_connected_with_a_hub_without_reading_its_rows() {
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         misses: u32::MAX / 16,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     runner.rows(
         "CREATE (hub:Hub) WITH hub UNWIND range(1, 5000) AS i CREATE (:N {i: i})-[:R]->(hub)",

@@ -1,7 +1,7 @@
 //! Long lists, texts and vectors: what is computed of them, how often, and in how much memory.
 
 use retrograph_engine::{QueryError, RunOptions};
-use retrograph_graph::ImageOptions;
+use retrograph_graph::PageCacheOptions;
 
 use crate::shortcuts::{Rows, Runner, most_reads};
 
@@ -165,10 +165,10 @@ fn what_is_drawn_is_drawn_for_each_row() {
 
 #[test]
 fn a_loop_that_reads_nothing_of_the_row_is_not_run_for_each() {
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         misses: u32::MAX / 16,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     runner.rows("UNWIND range(1, 200) AS i CREATE (:N {v: i})");
     for rest in [

@@ -1,7 +1,7 @@
 //! Whole blocks and parts of indexes in a transaction: it sees its own writes, and is certified against what it read.
 
 use retrograph_engine::{Collected, Parameters, RunOptions};
-use retrograph_graph::ImageOptions;
+use retrograph_graph::PageCacheOptions;
 
 use crate::shortcuts::{Rows, Runner, most_reads};
 
@@ -83,9 +83,9 @@ fn a_transaction_conflicts_with_changes_of_what_it_read_and_no_others() {
 #[test]
 fn elements_that_the_transaction_changed_are_passed_once() {
     // No sorted page is built meanwhile, so the store counts each row that is passed.
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     for statement in GRAPH {
         runner.rows(statement);

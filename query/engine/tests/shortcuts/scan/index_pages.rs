@@ -3,7 +3,7 @@
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use retrograph_engine::{Output, RunOptions};
-use retrograph_graph::{Graph, ImageMemory, ImageOptions};
+use retrograph_graph::{Graph, ImageMemory, PageCacheOptions};
 
 use crate::shortcuts::{Rows, Runner, most_reads};
 
@@ -42,14 +42,14 @@ struct Twins([Runner; 2]);
 impl Twins {
     fn new(delta_rows: u32) -> Self {
         let twins = Self([0, 1 << 30].map(|bytes| {
-            let images = ImageOptions {
+            let page_cache = PageCacheOptions {
                 memory: ImageMemory::new(bytes),
                 misses: 1,
                 delta_rows,
                 background: false,
-                ..ImageOptions::default()
+                ..PageCacheOptions::default()
             };
-            Runner::with_images(images)
+            Runner::with_page_cache(page_cache)
         }));
         for index in INDEXES {
             twins.rows(&format!("CREATE {index}")).unwrap();

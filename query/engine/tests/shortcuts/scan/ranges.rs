@@ -3,7 +3,7 @@
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use retrograph_engine::RunOptions;
-use retrograph_graph::ImageOptions;
+use retrograph_graph::PageCacheOptions;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::text::to_text;
 
@@ -99,11 +99,11 @@ fn conditions_change_no_row_of_a_range_whichever_pages_there_are() {
     let mut compared = [0; PATTERNS.len()];
     for seed in 0..6 {
         let mut random = SmallRng::seed_from_u64(seed);
-        let runner = Runner::with_images(ImageOptions {
+        let runner = Runner::with_page_cache(PageCacheOptions {
             misses: 1,
             delta_rows: [2, 512][seed as usize % 2],
             background: false,
-            ..ImageOptions::default()
+            ..PageCacheOptions::default()
         });
         people(150).iter().for_each(|text| drop(runner.rows(text)));
         for step in 0..72 {
@@ -147,10 +147,10 @@ fn conditions_change_no_row_of_a_range_whichever_pages_there_are() {
 
 #[test]
 fn a_range_with_conditions_looks_at_few_elements() {
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         misses: 1,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     people(3_000)
         .iter()
@@ -194,10 +194,10 @@ fn rows_share_what_is_known_of_a_range() {
 
 #[test]
 fn a_range_of_valid_time_has_what_holds_at_one_of_its_instants() {
-    let runner = Runner::with_images(ImageOptions {
+    let runner = Runner::with_page_cache(PageCacheOptions {
         misses: 1,
         background: false,
-        ..ImageOptions::default()
+        ..PageCacheOptions::default()
     });
     for text in [
         "UNWIND range(0, 599) AS k CREATE (:A {k: k}) VALID FROM date({year: 1999 + k / 598 * 20})",

@@ -33,7 +33,10 @@ impl Dataset {
         let graph = database
             .current_graph(name)
             .map_err(|error| refused(chain(&error)))?;
-        let origin = graph.turns().first().map(|turn| turn.parent.0);
+        let origin = graph
+            .incarnation_entries()
+            .first()
+            .map(|incarnation_entry| incarnation_entry.parent.0);
         let id = origin
             .or_else(|| Some(graph.identity()?.graph))
             .filter(|_| !Arc::ptr_eq(&graph, database.system_graph()));

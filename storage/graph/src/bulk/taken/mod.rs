@@ -143,7 +143,7 @@ impl TakenValues {
             return Ok(true);
         }
         let may_have = stored.may_have(values);
-        if may_have && replica.images.built_index(rule, view).is_none() {
+        if may_have && replica.page_cache.built_index(rule, view).is_none() {
             stored.note_lookup(values, self.coming, &source)?;
         }
         Ok(may_have)

@@ -26,7 +26,7 @@ impl Closings {
         self.index.push(row);
     }
 
-    /// Moves the rows to the closed twins of their sets.
+    /// Moves the rows to the history rows of their sets.
     pub fn close(
         &self,
         store: &dyn OrderedStore,

@@ -474,7 +474,7 @@ impl Application<'_> {
     }
 
     /// Removes a row of an index that is populating, if it is there; returns whether it was. No
-    /// version that has it is ever answered from the index, so it has no closed twin.
+    /// version that has it is ever answered from the index, so it has no history row.
     pub(super) fn remove_row(&mut self, row: &Key) -> Result<bool, Stop> {
         let is_there = self.has_row(row)?;
         if is_there {

@@ -15,7 +15,7 @@ const DISTANCE_MAX: u64 = 8;
 
 /// The current records of some elements.
 ///
-/// A page of the read images holds the same bytes as the rows, and has them sooner.
+/// A cached page holds the same bytes as the rows, and has them sooner.
 pub(super) struct Records {
     /// Of each element; empty where no page has it.
     of_pages: KeyList,
@@ -33,7 +33,9 @@ impl Records {
         let (mut of_pages, mut keys) = (KeyList::default(), Vec::new());
         for element in elements {
             let (space, id) = place(*element);
-            let found = replica.images.built_records(space, id / BLOCK_IDS, version);
+            let found = replica
+                .page_cache
+                .built_records(space, id / BLOCK_IDS, version);
             let record = found
                 .as_ref()
                 .and_then(|found| found.page.get(id % BLOCK_IDS, version.0));

@@ -32,7 +32,7 @@ pub(crate) use self::tiles::Tiles;
 use super::commit::CommitHeader;
 use super::entry::{Entry, Grant};
 use super::incarnation;
-use super::incarnation::Turn;
+use super::incarnation::IncarnationEntry;
 use super::outcomes::Outcomes;
 use super::replica::Replica;
 use crate::error::{ApplyError, GraphError};
@@ -50,9 +50,9 @@ use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, CUSTODY_FORMAT, HORIZON_FORMAT, HORIZON_KEY,
-    IDENTITY_KEY, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic, TIER_FORMAT, TURN_FORMAT,
-    block_key, blocks_given_value, integer_value, part_key, part_prefix, put_owner, read_integer,
-    statistic_prefix, turn_key,
+    IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic,
+    TIER_FORMAT, block_key, blocks_given_value, incarnation_entry_key, integer_value, part_key,
+    part_prefix, put_owner, read_integer, statistic_prefix,
 };
 use crate::store::rows::{prefix_end, put_bytes};
 use crate::valid_time::asserted_times::StatedTimes;
@@ -304,14 +304,15 @@ impl Replica {
         self.cold.publish(Tiers::load(store)?);
         self.holds.store(Arc::new(Holds::load(store)?));
         self.identity.store(loaded.identity.clone());
-        self.turns.store(Arc::new(incarnation::load(store)?));
+        self.incarnation_entries
+            .store(Arc::new(incarnation::load(store)?));
         *machine = loaded;
         drop(machine);
-        self.images.clear();
+        self.page_cache.clear();
         self.moments.clear();
         self.commit_times.clear();
         self.summaries.clear();
-        self.expect_images();
+        self.expect_pages();
         Ok(())
     }
 
@@ -503,9 +504,9 @@ impl Replica {
                 machine.drop_parts(&mut batch);
                 self.apply_build(machine, batch, (kind, payload), &step)?;
             }
-            Entry::Turn(turn) => {
+            Entry::Incarnation(incarnation_entry) => {
                 machine.drop_parts(&mut batch);
-                self.apply_turn(machine, batch, (kind, payload), turn)?;
+                self.apply_incarnation_entry(machine, batch, (kind, payload), incarnation_entry)?;
             }
         }
         Ok(())
@@ -556,17 +557,21 @@ impl Replica {
         Ok(())
     }
 
-    fn apply_turn(
+    fn apply_incarnation_entry(
         &self,
         machine: &mut Machine,
         mut batch: WriteBatch,
         (kind, payload): (u8, &[u8]),
-        turn: Turn,
+        incarnation_entry: IncarnationEntry,
     ) -> Result<(), Stop> {
-        let ((graph, incarnation), next) = (turn.incarnation, machine.applied.version.next());
+        let ((graph, incarnation), next) = (
+            incarnation_entry.incarnation,
+            machine.applied.version.next(),
+        );
         let before = machine.identity.as_deref();
-        let Some(before) = before.filter(|of| of.graph == graph && turn.first == next) else {
-            let reason = "it is a turn of another graph or version";
+        let Some(before) = before.filter(|of| of.graph == graph && incarnation_entry.first == next)
+        else {
+            let reason = "it is an incarnation entry of another graph or version";
             return Err(Stop::Diverged(reason.to_owned()));
         };
         let identity = Identity {
@@ -576,15 +581,20 @@ impl Replica {
         let mut value = Vec::new();
         identity.encode(&mut value);
         batch.put(Family::Meta, &IDENTITY_KEY, &value);
-        batch.put(Family::Meta, &turn_key(machine.applied.leaves), payload);
+        batch.put(
+            Family::Meta,
+            &incarnation_entry_key(machine.applied.leaves),
+            payload,
+        );
         machine.append_entry(incarnation::leaf_of(payload), &mut batch);
         machine.put_position(kind, &mut batch);
-        self.raise_format(TURN_FORMAT, &mut batch);
+        self.raise_format(INCARNATION_FORMAT, &mut batch);
         self.store.write(batch)?;
         machine.identity = Some(Arc::new(identity));
-        let mut turns = Vec::clone(&self.turns.load());
-        turns.push(turn);
-        self.turns.store(Arc::new(turns));
+        let mut incarnation_entries = Vec::clone(&self.incarnation_entries.load());
+        incarnation_entries.push(incarnation_entry);
+        self.incarnation_entries
+            .store(Arc::new(incarnation_entries));
         self.identity.store(machine.identity.clone());
         Ok(())
     }

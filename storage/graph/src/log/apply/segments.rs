@@ -68,7 +68,7 @@ impl EndingRow<'_> {
 }
 
 impl Segments {
-    /// Moves all rows of a family that a commit ends, ascending, to the closed twins of their sets, and seals the
+    /// Moves all rows of a family that a commit ends, ascending, to the history rows of their sets, and seals the
     /// segments that this makes too large.
     pub fn close(
         &mut self,

@@ -117,12 +117,12 @@ impl Replica {
             go_on,
         };
         let identity = between_entries.identity.clone();
-        let turns = self.turns.load_full();
+        let incarnation_entries = self.incarnation_entries.load_full();
         drop(between_entries);
 
         let mut entries = self.with_cold_entries(entries, &history.tiers)?;
-        let leaves = history.check_log(&mut entries, identity.as_deref(), &turns)?;
-        history.check_meta(&mut meta, !turns.is_empty())?;
+        let leaves = history.check_log(&mut entries, identity.as_deref(), &incarnation_entries)?;
+        history.check_meta(&mut meta, !incarnation_entries.is_empty())?;
         let mut versions = history.with_cold(
             Some(versions),
             &[ColdTable::Nodes, ColdTable::Relationships],
@@ -297,7 +297,7 @@ impl<'s> History<'s> {
         let stated = self.stated.as_deref().unwrap_or(&none);
         let is_noted = (!told.is_apart || stated.has(space, id))
             && (!told.varies || stated.varies(space))
-            && (!told.is_late || from <= self.horizon || stated.is_late(from));
+            && (!told.is_backdated || from <= self.horizon || stated.is_backdated(from));
         ensure(
             is_noted,
             "notes of stated times",

@@ -11,7 +11,7 @@ use super::sums::Kind;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::log::commit::CommitHeader;
 use crate::log::entry::Entry;
-use crate::log::incarnation::Turn;
+use crate::log::incarnation::IncarnationEntry;
 use crate::log::outcomes::VERSIONS;
 use crate::store::cold::ColdFile;
 use crate::store::encoding::varint::Reader;
@@ -21,9 +21,10 @@ use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, leaf_key, read_leaf_key, time_key, time_prefix,
 };
 use crate::store::rows::meta::{
-    CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, Identity, MOVED_KEY, STORE_FORMAT,
-    SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TURN_FORMAT, TokenKind, integer_value, job_step_key,
-    job_step_prefix, job_step_value, outcome_age_key, outcome_key, read_format, read_integer,
+    CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, INCARNATION_FORMAT, Identity,
+    MOVED_KEY, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TokenKind, integer_value,
+    job_step_key, job_step_prefix, job_step_value, outcome_age_key, outcome_key, read_format,
+    read_integer,
 };
 
 /// What the headers and the other entries say.
@@ -57,7 +58,7 @@ impl History<'_> {
         &mut self,
         entries: &mut Cursor<'_>,
         identity: Option<&Identity>,
-        turns: &[Turn],
+        incarnation_entries: &[IncarnationEntry],
     ) -> Checked<u64> {
         let mut log = Log {
             latest: Version(0),
@@ -118,13 +119,15 @@ impl History<'_> {
             "it is not that of the last entry",
         )?;
         let is_known = match identity {
-            Some(identity) => self.follows_from(identity, log.genesis.as_ref(), turns)?,
+            Some(identity) => {
+                self.follows_from(identity, log.genesis.as_ref(), incarnation_entries)?
+            }
             None => applied.leaves == 0,
         };
         ensure(
             is_known,
             "identity",
-            "it does not follow from the first entry and the turns",
+            "it does not follow from the first entry and the incarnation entries",
         )?;
         Ok(unknown)
     }
@@ -133,11 +136,18 @@ impl History<'_> {
         &self,
         identity: &Identity,
         genesis: Option<&Identity>,
-        turns: &[Turn],
+        incarnation_entries: &[IncarnationEntry],
     ) -> Checked<bool> {
         let own = (identity.graph, identity.incarnation);
-        let is_last = turns.last().is_none_or(|turn| turn.incarnation == own);
-        let graph = match (turns.first().map_or(own, |turn| turn.parent), genesis) {
+        let is_last = incarnation_entries
+            .last()
+            .is_none_or(|incarnation_entry| incarnation_entry.incarnation == own);
+        let graph = match (
+            incarnation_entries
+                .first()
+                .map_or(own, |incarnation_entry| incarnation_entry.parent),
+            genesis,
+        ) {
             ((graph, 1), _) => graph,
             // Programs before format 6 gave a copy its id outside of the log.
             (_, Some(genesis)) => genesis.graph,
@@ -245,7 +255,11 @@ impl History<'_> {
         Ok(())
     }
 
-    pub(super) fn check_meta(&mut self, meta: &mut Cursor<'_>, has_turns: bool) -> Checked {
+    pub(super) fn check_meta(
+        &mut self,
+        meta: &mut Cursor<'_>,
+        has_incarnation_entries: bool,
+    ) -> Checked {
         let mut format = 0;
         self.each(meta, &FORMAT_KEY, |_, _, value| {
             format = read_format(value)?;
@@ -255,7 +269,7 @@ impl History<'_> {
             (self.applied.leaves > 0, STORE_FORMAT),
             (self.horizon > Version(0), HORIZON_FORMAT),
             (self.stated.is_some(), TIMELINE_FORMAT),
-            (has_turns, TURN_FORMAT),
+            (has_incarnation_entries, INCARNATION_FORMAT),
             (self.tiers.boundary > Version(0), TIER_FORMAT),
             (
                 self.catalog.has_personal() || self.holds != Holds::default(),

@@ -28,7 +28,7 @@ use crate::store::encoding::varint::Reader;
 use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, read_statement_key, statement_key,
 };
-use crate::store::rows::meta::turn_key;
+use crate::store::rows::meta::incarnation_entry_key;
 use crate::store::rows::prefix_end;
 
 impl Replica {
@@ -148,20 +148,20 @@ impl Replica {
         })
     }
 
-    /// Checks that the rows of turns are those of their leaves, and that each has the key that its leaf commits to.
-    fn verify_turns(&self) -> Result<(), GraphError> {
-        let wrong = |detail| Err(GraphError::corrupt("turns", detail));
+    /// Checks that the rows of incarnation entries are those of their leaves, and that each has the key that its leaf commits to.
+    fn verify_incarnation_entries(&self) -> Result<(), GraphError> {
+        let wrong = |detail| Err(GraphError::corrupt("incarnation entries", detail));
         let mut leaves = Vec::new();
         self.leaf_rows(0..u64::MAX, &mut |leaf, row| {
-            if let LeafRow::Entry(entry @ [_, entry::TURN, ..]) = row {
-                leaves.push((turn_key(leaf).to_vec(), entry.to_vec()));
+            if let LeafRow::Entry(entry @ [_, entry::INCARNATION, ..]) = row {
+                leaves.push((incarnation_entry_key(leaf).to_vec(), entry.to_vec()));
             }
             Ok(())
         })?;
         let mut leaves = leaves.into_iter();
-        incarnation::each_stored(self.store.as_ref(), |turn, key, value| {
+        incarnation::each_stored(self.store.as_ref(), |incarnation_entry, key, value| {
             let wanted = (key.to_vec(), incarnation::leaf_of(value).to_vec());
-            match leaves.next() == Some(wanted) && turn.has_its_key() {
+            match leaves.next() == Some(wanted) && incarnation_entry.has_its_key() {
                 true => Ok(()),
                 false => wrong("a row is not that of its leaf in the ledger"),
             }
@@ -266,7 +266,7 @@ impl Replica {
         let statements = self.verify_statements()?;
         go_on()?;
         self.verify_entries()?;
-        self.verify_turns()?;
+        self.verify_incarnation_entries()?;
         self.verify_root()?;
         let rows = self.verify_derived(go_on)?;
         let stopped = RefCell::new(Ok(()));

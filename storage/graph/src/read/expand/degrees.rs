@@ -7,8 +7,8 @@ use smallvec::SmallVec;
 
 use super::expansion::Expansion;
 use crate::ids::{Direction, NodeId, TypeId};
-use crate::image::directory::{Found, Pages};
-use crate::image::pages::adjacency::AdjacencyPage;
+use crate::page_cache::directory::{Found, Pages};
+use crate::page_cache::pages::adjacency::AdjacencyPage;
 use crate::read::{RawRead, Result};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::kv::Family;
@@ -111,7 +111,10 @@ impl RawRead {
                 ..counted
             };
             let mut more = [0];
-            match self.images().adjacency(node, counted.direction, self.rows) {
+            match self
+                .page_cache()
+                .adjacency(node, counted.direction, self.rows)
+            {
                 Some(found) => self.count_by_page(&found, &[node], counted, &mut more),
                 None => {
                     more[0] = self.count_current(node, counted, max.saturating_add(1) - count)?
@@ -173,7 +176,10 @@ impl RawRead {
 
     fn count_at(&self, node: NodeId, counted: Counted<'_>) -> Result<u64> {
         let (page, mut count) = (
-            || self.images().adjacency(node, counted.direction, self.rows),
+            || {
+                self.page_cache()
+                    .adjacency(node, counted.direction, self.rows)
+            },
             [0],
         );
         match self.hides_none_of(counted.types).then(page).flatten() {
@@ -200,10 +206,10 @@ impl RawRead {
             return self.count_by_lists(nodes, counted, counts);
         }
         let (mut page, mut page_block, mut done) = (None, None, 0);
-        let listed = self
-            .written()
-            .is_none()
-            .then(|| self.images().adjacency_pages(counted.direction, self.rows));
+        let listed = self.written().is_none().then(|| {
+            self.page_cache()
+                .adjacency_pages(counted.direction, self.rows)
+        });
         // Where relationships are passed one by one, a node that has many is counted once.
         let mut hubs = BTreeMap::new();
         while done < nodes.len() {
@@ -221,7 +227,7 @@ impl RawRead {
             let (block, counts) = (run[0].0 / BLOCK_IDS, &mut counts[done..done + run.len()]);
             done += run.len();
             if page_block.replace(block) != Some(block) {
-                page = self.images().adjacency_of_block(
+                page = self.page_cache().adjacency_of_block(
                     run[0],
                     counted.direction,
                     run.len(),
@@ -338,7 +344,7 @@ impl RawRead {
         let types = BTreeSet::from_iter(counted.types);
         for (&node, count) in run.iter().zip(counts) {
             // Each counts as a miss of the page.
-            self.images()
+            self.page_cache()
                 .adjacency_of_block(node, direction, 1, self.rows);
             let of_types = types
                 .iter()

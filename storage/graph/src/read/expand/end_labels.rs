@@ -8,8 +8,8 @@
 use std::ops::ControlFlow;
 
 use crate::ids::{Direction, LabelId, RelationshipId, TypeId};
-use crate::image::directory::Dated;
-use crate::image::pages::ends::EndsPage;
+use crate::page_cache::directory::Dated;
+use crate::page_cache::pages::ends::EndsPage;
 use crate::read::scan::membership::Among;
 use crate::read::{RawRead, Result};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -67,7 +67,7 @@ impl RawRead {
         }
         let may_know = || {
             self.are_without_times(Among::Relationships(types))
-                && self.images().is_recent(self.rows)
+                && self.page_cache().is_recent(self.rows)
         };
         if check.outcome.is_none() && !may_know() {
             check.outcome = Some(false);
@@ -87,7 +87,7 @@ impl RawRead {
                 break;
             };
             let mut cost = PAGE_COST;
-            match self.images().ends(block, self.rows) {
+            match self.page_cache().ends(block, self.rows) {
                 Some(found) => {
                     let have =
                         |wanted: &_| self.have_all_ends((block, &found), *wanted, Some(&mut cost));
@@ -142,10 +142,10 @@ impl RawRead {
         })
     }
 
-    /// Whether neither own writes nor late nodes may take a label from a node whose rows have it.
+    /// Whether neither own writes nor backdated nodes may take a label from a node whose rows have it.
     fn has_stored_members(&self, label: LabelId) -> bool {
         let own = self.written_in(Space::Nodes);
-        !self.has_late(Space::Nodes)
+        !self.has_backdated(Space::Nodes)
             && own.is_none_or(|own| own.with(|overlay, _| !overlay.lost_labels.contains(&label)))
     }
 
@@ -166,7 +166,7 @@ impl RawRead {
         cost: Option<&mut u64>,
     ) -> bool {
         let found = (self.has_stored_members(label) && self.always_holds(label))
-            .then(|| self.images().label(label, self.rows));
+            .then(|| self.page_cache().label(label, self.rows));
         let (Some(Some(labelled)), version) = (found, self.rows.0) else {
             return false;
         };
@@ -175,7 +175,7 @@ impl RawRead {
             return true;
         }
         // In a page of an interval relationships come that its delta does not tell of.
-        let since = self.images().last_unlabelled(label).0;
+        let since = self.page_cache().last_unlabelled(label).0;
         if ends.is_interval || since > version || self.has_times_in(Space::Relationships, block) {
             return false;
         }

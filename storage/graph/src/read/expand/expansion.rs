@@ -7,9 +7,9 @@ use std::ops::Range;
 
 use crate::error::GraphError;
 use crate::ids::{Direction, NodeId, RelationshipId, TypeId, Version};
-use crate::image::directory::Pages;
-use crate::image::pages::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched, Paged};
-use crate::image::recent_pages::{AtHand, shared_blocks};
+use crate::page_cache::directory::Pages;
+use crate::page_cache::pages::adjacency::{AdjacencyPage, FETCHED_TOGETHER, Fetched, Paged};
+use crate::page_cache::recent_pages::{AtHand, shared_blocks};
 use crate::read::{RawRead, keep_taken};
 use crate::store::blocks::{BLOCK_IDS, Space};
 
@@ -178,7 +178,7 @@ impl RawRead {
         };
         for direction in Direction::ALL.into_iter().filter(is_wanted) {
             let (listed, mut pages) = (
-                self.images().adjacency_pages(direction, self.rows),
+                self.page_cache().adjacency_pages(direction, self.rows),
                 [None; FETCHED_TOGETHER],
             );
             for (node, page) in nodes.iter().zip(&mut pages) {
@@ -220,7 +220,7 @@ impl RawRead {
         match self.newer(Space::Relationships) {
             None if !is_written => self.append_shown(&self.without_times(), nodes, wanted, out),
             None if direction.is_some() => self.append_shown(self, nodes, wanted, out),
-            Some(newer) if !is_written => self.append_with_late(newer, nodes, wanted, out),
+            Some(newer) if !is_written => self.append_with_backdated(newer, nodes, wanted, out),
             _ => self.append_each(nodes, wanted, out),
         }
     }
@@ -245,8 +245,8 @@ impl RawRead {
         Ok(done)
     }
 
-    /// The same where some relationships are late. A node that has those and others is read by itself, to put them in order.
-    fn append_with_late(
+    /// The same where some relationships are backdated. A node that has those and others is read by itself, to put them in order.
+    fn append_with_backdated(
         &self,
         newer: &Self,
         nodes: &[NodeId],
@@ -260,28 +260,31 @@ impl RawRead {
             limit: wanted.limit.saturating_sub(out.len()),
             ..wanted
         };
-        let (mut late, mut stored) = (Expansion::default(), Expansion::default());
-        let mut done = newer.append_lists(nodes, rest.with_ids(), &mut late)?;
-        late.keep_taken(&self.are_late_and_hold(&late.relationships)?, wanted);
+        let (mut backdated, mut stored) = (Expansion::default(), Expansion::default());
+        let mut done = newer.append_lists(nodes, rest.with_ids(), &mut backdated)?;
+        backdated.keep_taken(
+            &self.are_backdated_and_hold(&backdated.relationships)?,
+            wanted,
+        );
         if self.rows > Version(0) {
             done = self.append_shown(&self.without_times(), &nodes[..done], rest, &mut stored)?;
         } else {
             self.note_wanted(&nodes[..done], wanted);
             if ended.is_empty() {
-                out.append(&late, 0..late.len(), wanted);
+                out.append(&backdated, 0..backdated.len(), wanted);
                 return Ok(done);
             }
         }
-        let (mut of_late, mut of_stored) = (0..0, 0..0);
+        let (mut of_backdated, mut of_stored) = (0..0, 0..0);
         for (row, node) in nodes[..done].iter().enumerate() {
-            of_late = late.entries_of(row, of_late.end);
+            of_backdated = backdated.entries_of(row, of_backdated.end);
             of_stored = stored.entries_of(row, of_stored.end);
             if ended.has_list(*node, wanted.direction)
-                || !(of_late.is_empty() || of_stored.is_empty())
+                || !(of_backdated.is_empty() || of_stored.is_empty())
             {
                 self.append_one(row, *node, None, wanted, out)?;
             } else {
-                out.append(&late, of_late.clone(), wanted);
+                out.append(&backdated, of_backdated.clone(), wanted);
                 out.append(&stored, of_stored.clone(), wanted);
             }
         }
@@ -323,10 +326,10 @@ impl RawRead {
                 false => self.append_each(nodes, wanted, out),
             };
         };
-        let listed = self.images().adjacency_pages(direction, self.rows);
+        let listed = self.page_cache().adjacency_pages(direction, self.rows);
         let find = |id| {
             let find = || {
-                self.images()
+                self.page_cache()
                     .adjacency_of_block(NodeId(id), direction, 1, self.rows)
             };
             listed.get(id / BLOCK_IDS, find)

@@ -96,7 +96,7 @@ impl RawRead {
             .as_ref()
             .map_or(&Direction::ALL[..], std::slice::from_ref)
         {
-            let dated = self.images().adjacency(node, *direction, self.rows)?;
+            let dated = self.page_cache().adjacency(node, *direction, self.rows)?;
             dated
                 .page
                 .mark_neighbours(node.0 % BLOCK_IDS, types, others, &mut found)?;
@@ -118,7 +118,10 @@ impl RawRead {
         // A page gives one direction in order, so nothing need be collected and sorted.
         if let Some(direction) = direction
             && is_plain(direction)
-            && let Some(page) = self.replica.images.adjacency(node, direction, self.rows)
+            && let Some(page) = self
+                .replica
+                .page_cache
+                .adjacency(node, direction, self.rows)
         {
             self.note_adjacency(node, direction, types, other);
             let (local, version) = (node.0 % BLOCK_IDS, self.rows.0);
@@ -131,8 +134,11 @@ impl RawRead {
         let mut found = SmallVec::<(TypeId, NodeId, RelationshipId), 32>::new();
         if direction.is_none()
             && Direction::ALL.into_iter().all(is_plain)
-            && let [Some(first), Some(second)] = Direction::ALL
-                .map(|direction| self.replica.images.adjacency(node, direction, self.rows))
+            && let [Some(first), Some(second)] = Direction::ALL.map(|direction| {
+                self.replica
+                    .page_cache
+                    .adjacency(node, direction, self.rows)
+            })
         {
             for direction in Direction::ALL {
                 self.note_adjacency(node, direction, types, other);
@@ -282,7 +288,7 @@ impl RawRead {
             );
         }
         self.own_adjacency(node, direction, types, other, f);
-        self.late_adjacency(node, direction, types, other, f)
+        self.backdated_adjacency(node, direction, types, other, f)
     }
 
     /// Visits those that are stored, from their page or from rows.
@@ -302,7 +308,11 @@ impl RawRead {
                 f(type_id, neighbour, id);
             }
         };
-        if let Some(found) = self.replica.images.adjacency(node, direction, self.rows) {
+        if let Some(found) = self
+            .replica
+            .page_cache
+            .adjacency(node, direction, self.rows)
+        {
             let local = node.0 % BLOCK_IDS;
             found.page.visit(local, types, other, self.rows.0, visit);
         } else if types.is_empty() {
@@ -342,7 +352,7 @@ impl RawRead {
     }
 
     /// Visits the relationships of a node that were told of later.
-    fn late_adjacency(
+    fn backdated_adjacency(
         &self,
         node: NodeId,
         direction: Direction,
@@ -374,7 +384,7 @@ impl RawRead {
                 }
             },
         )?;
-        listed.visit(Some(self.are_late_and_hold(&listed.ids)?), f);
+        listed.visit(Some(self.are_backdated_and_hold(&listed.ids)?), f);
         let lower = other.map(|other| other.0.to_be_bytes());
         let upper = lower.map(|lower| prefix_end(&lower));
         for type_id in &ended {
@@ -387,7 +397,7 @@ impl RawRead {
                 Ok((id.into(), (neighbour, id)))
             };
             let set = adjacency_set(node, direction, *type_id);
-            for (neighbour, id) in self.late_rows(&set, bounds, read)? {
+            for (neighbour, id) in self.backdated_rows(&set, bounds, read)? {
                 f(*type_id, neighbour, id);
             }
         }

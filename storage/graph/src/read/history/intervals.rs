@@ -42,7 +42,7 @@ impl RawRead {
         self.note_ids(record_in(space), elements.iter().map(id));
         // What has not changed since the view is in a page of the present.
         let latest = self.replica.latest();
-        let pages = self.images().record_pages(space, latest);
+        let pages = self.page_cache().record_pages(space, latest);
         for run in elements.chunk_by(|one, next| id(one) / BLOCK_IDS == id(next) / BLOCK_IDS) {
             let listed = pages.listed(id(&run[0]) / BLOCK_IDS);
             for element in run {
@@ -61,7 +61,7 @@ impl RawRead {
     /// That of an element as it is stored.
     pub(crate) fn stored_interval(&self, element: ElementId) -> Result<Option<Interval>> {
         let lives = self
-            .images()
+            .page_cache()
             .lives(element, &(self.rows..=self.rows), |_| Ok(()))?;
         lives.map_or_else(
             || self.stored().interval(element),

@@ -158,7 +158,7 @@ impl RawRead {
         {
             None => {
                 let versions = self.horizon().max(Version(1))..=last;
-                match self.images().lives(element, &versions, |_| Ok(()))? {
+                match self.page_cache().lives(element, &versions, |_| Ok(()))? {
                     Some(lives) => lives.last().and_then(|life| life.to),
                     None => self.replica.stored(last).last_end(element)?,
                 }

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use crate::error::GraphError;
 use crate::ids::{SystemTime, Version};
-use crate::image::arrays::mask::Mask;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::scan::membership::Among;
 use crate::read::{RawRead, Result, place};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -120,7 +120,7 @@ impl RawRead {
                 self.meeting_in_columns((space, block), &versions, filter)
             }
             _ => self
-                .images()
+                .page_cache()
                 .records_within((space, block), &versions, passes),
         };
         if let Some(mask) = paged {
@@ -154,15 +154,18 @@ impl RawRead {
         versions: &RangeInclusive<Version>,
         filter: &Filter,
     ) -> Option<Mask> {
-        let images = self.images();
+        let page_cache = self.page_cache();
         let (parts, mut mask, join): (_, _, fn(&mut Mask, &Mask)) = match filter {
             Filter::One(condition) => {
-                return images.column_within(block, condition.key, versions, |page, versions| {
-                    page.ever_meeting(condition, versions)
-                });
+                return page_cache.column_within(
+                    block,
+                    condition.key,
+                    versions,
+                    |page, versions| page.ever_meeting(condition, versions),
+                );
             }
             Filter::Text(key, test, other) => {
-                return images.column_within(block, *key, versions, |page, versions| {
+                return page_cache.column_within(block, *key, versions, |page, versions| {
                     page.ever_with_text(|text| test(text, other), versions)
                 });
             }

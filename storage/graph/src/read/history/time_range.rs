@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
-use crate::image::arrays::mask::Mask;
 use crate::log::replica::Replica;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::elements::Source;
 use crate::read::{RawRead, Result};
 use crate::store::blocks::BLOCK_IDS;
@@ -42,7 +42,7 @@ impl Replica {
         read: impl Fn(&RecordRef<'_>) -> Result<T>,
     ) -> Result<Vec<Life<T>>> {
         let versions = self.kept(versions);
-        if let Some(lives) = self.images.lives(element, &versions, &read)? {
+        if let Some(lives) = self.page_cache.lives(element, &versions, &read)? {
             return Ok(lives);
         }
         let mut lives = Vec::new();
@@ -149,7 +149,10 @@ impl RawRead {
         first: Version,
         label: LabelId,
     ) -> Result<BTreeMap<u64, Mask>> {
-        if let Some(blocks) = self.images().label_within(label, &self.paged_since(first)) {
+        if let Some(blocks) = self
+            .page_cache()
+            .label_within(label, &self.paged_since(first))
+        {
             return Ok(blocks);
         }
         let set = SetRange::new(Family::Index, label_prefix(label));
@@ -235,12 +238,13 @@ impl RawRead {
             .as_ref()
             .map_or(&Direction::ALL[..], std::slice::from_ref)
         {
-            if self
-                .images()
-                .expand_within(node, direction, types, &versions, |neighbour, id| {
-                    found.push((id, neighbour))
-                })
-            {
+            if self.page_cache().expand_within(
+                node,
+                direction,
+                types,
+                &versions,
+                |neighbour, id| found.push((id, neighbour)),
+            ) {
                 continue;
             }
             let all;

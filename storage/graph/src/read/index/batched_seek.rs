@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::ids::{IndexId, NodeId, Version};
-use crate::image::directory::Found;
-use crate::image::pages::index::IndexPage;
+use crate::page_cache::directory::Found;
+use crate::page_cache::pages::index::IndexPage;
 use crate::read::valid_time::backdated_rows::Ended;
 use crate::read::valid_time::timeline_columns::Verdict;
 use crate::read::{RawRead, Result, keep_taken};
@@ -24,8 +24,8 @@ const SOUGHT_TOGETHER: usize = 64;
 struct IndexPages {
     /// That of its rows, if it has any.
     stored: Option<Found<IndexPage>>,
-    /// That of the newer view with its version, and the values of late nodes that it may lack.
-    late: Option<(Found<IndexPage>, Version, Arc<Ended>)>,
+    /// That of the newer view with its version, and the values of backdated nodes that it may lack.
+    backdated: Option<(Found<IndexPage>, Version, Arc<Ended>)>,
 }
 
 impl RawRead {
@@ -39,7 +39,7 @@ impl RawRead {
         out: &mut Vec<(u32, NodeId)>,
     ) -> Result<usize> {
         let rule = self.index_for(index, true)?;
-        let Some(IndexPages { stored, late }) = self.index_pages(&rule)? else {
+        let Some(IndexPages { stored, backdated }) = self.index_pages(&rule)? else {
             return Ok(0);
         };
         // They may have been built from rows that were being dropped.
@@ -50,16 +50,19 @@ impl RawRead {
             encode_key(&value, &mut key);
             keys.push(&key);
         }
-        for found in stored.iter().chain(late.iter().map(|(found, ..)| found)) {
+        for found in stored
+            .iter()
+            .chain(backdated.iter().map(|(found, ..)| found))
+        {
             found.page.fetch(&keys);
         }
         let (first, mut done) = (out.len(), 0);
         out.reserve(keys.len());
         while done < keys.len() {
             let (key, before) = (keys.get(done), out.len());
-            let mut find = |page: &IndexPage, version: Version, is_late| {
+            let mut find = |page: &IndexPage, version: Version, is_backdated| {
                 page.find(key, version.0, |node| {
-                    if self.is_late(node.into()) == is_late {
+                    if self.is_backdated(node.into()) == is_backdated {
                         out.push((done as u32, node));
                     }
                     out.len() <= limit
@@ -68,11 +71,11 @@ impl RawRead {
             if let Some(found) = &stored {
                 find(&found.page, self.rows, false);
             }
-            if let Some((found, version, _)) = &late {
+            if let Some((found, version, _)) = &backdated {
                 find(&found.page, *version, true);
                 out[before..].sort_unstable();
             }
-            if out.len() > limit || late.as_ref().is_some_and(|(.., ended)| ended.has(key)) {
+            if out.len() > limit || backdated.as_ref().is_some_and(|(.., ended)| ended.has(key)) {
                 out.truncate(before);
                 break;
             }
@@ -98,13 +101,13 @@ impl RawRead {
             return Ok(None);
         }
         if self.rows > Version(0) {
-            pages.stored = self.images().index(rule, self.rows);
+            pages.stored = self.page_cache().index(rule, self.rows);
             is_whole &= pages.stored.is_some();
         }
         if let Some(newer) = self.newer(Space::Nodes) {
-            let both = (self.images().index(rule, newer.rows)).zip(self.ended_values(rule)?);
-            pages.late = both.map(|(found, ended)| (found, newer.rows, ended));
-            is_whole &= pages.late.is_some();
+            let both = (self.page_cache().index(rule, newer.rows)).zip(self.ended_values(rule)?);
+            pages.backdated = both.map(|(found, ended)| (found, newer.rows, ended));
+            is_whole &= pages.backdated.is_some();
         }
         Ok(is_whole.then_some(pages))
     }

@@ -11,8 +11,8 @@ use std::ops::ControlFlow;
 use retrograph_vector::{Nearest, Query};
 
 use crate::ids::ElementId;
-use crate::image::VectorsOf;
-use crate::image::pages::vector::Searched;
+use crate::page_cache::VectorsOf;
+use crate::page_cache::pages::vector::Searched;
 use crate::read::scan::ScanCursor;
 use crate::read::{RawRead, Result, Shows, place, record_in};
 use crate::schema::index::{RuleDefinition, Target};
@@ -77,7 +77,7 @@ impl RawRead {
         };
         let has_page = covers || of.is_unsized && space == Space::Nodes;
         let page = match has_page && shows.is_none() && self.is_plain(space) {
-            true => self.replica.images.vectors(of, self.rows),
+            true => self.replica.page_cache.vectors(of, self.rows),
             false => None,
         };
         let mut searched = Searched::All;
@@ -187,7 +187,7 @@ impl RawRead {
             });
         }
         let read = |rest: &[u8]| Ok((index.element_of(rest)?, read_trailing_node(rest)?.0));
-        ids.extend(self.late_rows(&set, (&[], None), read)?);
+        ids.extend(self.backdated_rows(&set, (&[], None), read)?);
         // What has other vectors at other times has rows of its record only.
         for space in Space::ALL
             .into_iter()
@@ -238,7 +238,7 @@ impl RawRead {
                     self.note_record(element);
                 }
                 let (space, id) = place(element);
-                if let Some(found) = self.replica.images.record(space, id, self.rows) {
+                if let Some(found) = self.replica.page_cache.record(space, id, self.rows) {
                     let record = found.page.get(id % BLOCK_IDS, self.rows.0);
                     return record.map_or(Ok(None), |bytes| {
                         Ok(of.vector_of(&RecordRef::parse(bytes)?)?)

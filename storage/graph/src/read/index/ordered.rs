@@ -142,7 +142,7 @@ impl OrderedSeek {
 
     /// Where the next part begins. Rows of other versions may tell: a bad cut costs time only.
     fn next_cut(&mut self, read: &RawRead) -> Result<Key> {
-        let mut cut = match read.images().sorted(&self.rule, read.rows) {
+        let mut cut = match read.page_cache().sorted(&self.rule, read.rows) {
             Some(found) => found
                 .page
                 .near_end((&self.below.start, &self.below.end), self.part_rows),

@@ -1,10 +1,10 @@
 //! One batch of a seek in an index. Where the view shows its elements as they are stored, their ids are copied from a page. Else each
-//! row is judged, and those of own writes and of late elements are merged in.
+//! row is judged, and those of own writes and of backdated elements are merged in.
 
 use std::ops::ControlFlow;
 
 use crate::ids::ElementId;
-use crate::image::pages::sorted::Between;
+use crate::page_cache::pages::sorted::Between;
 use crate::read::scan::ScanCursor;
 use crate::read::valid_time::timeline_columns::Verdict;
 use crate::read::{RawRead, Result, RowsSought, id_of, proceed};
@@ -52,7 +52,7 @@ impl RawRead {
         (lower, upper): Between<'_>,
         visit: impl FnMut(&[u8]) -> Result<Skipping>,
     ) -> Result<()> {
-        match self.images().sorted(rule, self.rows) {
+        match self.page_cache().sorted(rule, self.rows) {
             Some(found) => found.page.scan((lower, upper), self.rows.0, visit),
             None => self
                 .stored()
@@ -68,7 +68,7 @@ impl RawRead {
         make: impl Fn(u64) -> T + Copy,
         out: &mut Vec<T>,
     ) -> Result<()> {
-        let Some(found) = self.images().sorted(scan.rule, self.rows) else {
+        let Some(found) = self.page_cache().sorted(scan.rule, self.rows) else {
             return self.seek_stored(scan, cursor, make, out);
         };
         let (page, version) = (&found.page, self.rows.0);
@@ -113,7 +113,7 @@ impl RawRead {
         stored: impl FnOnce(&mut Vec<T>) -> Option<Key>,
     ) -> Result<bool> {
         let (set, space, (lower, upper)) = (scan.rule.set(), scan.rule.space(), scan.between);
-        if self.has_late(space) {
+        if self.has_backdated(space) {
             return Ok(false);
         }
         let before = out.len();
@@ -156,10 +156,10 @@ impl RawRead {
         // The batch ends with the least row at which a source has stopped.
         let (mut rows, mut passed, mut last) = (Vec::new(), 0, None);
         let end = |last: &Option<Key>| last.as_deref().map_or_else(|| Key::from(upper), prefix_end);
-        if self.has_late(rule.space()) {
+        if self.has_backdated(rule.space()) {
             let read = |row: &[u8]| Ok((rule.element_of(row)?, Key::from(row)));
             (rows, last) =
-                self.some_late_rows(&set, (lower, Some(upper)), most, read, |row, state| {
+                self.some_backdated_rows(&set, (lower, Some(upper)), most, read, |row, state| {
                     scan.accepts(row) && scan.is_row_of(row, state)
                 })?;
         }

@@ -8,8 +8,8 @@ use super::composite::RowsSought;
 use super::row_batch::RowScan;
 use crate::error::GraphError;
 use crate::ids::{IndexId, KeyId, LabelId, NodeId, Version};
-use crate::image::pages::index::IndexPage;
-use crate::image::pages::sorted::Between;
+use crate::page_cache::pages::index::IndexPage;
+use crate::page_cache::pages::sorted::Between;
 use crate::read::scan::ScanCursor;
 use crate::read::valid_time::Caught;
 use crate::read::{RawRead, Result};
@@ -60,7 +60,7 @@ impl RawRead {
         if cursor.done {
             return Ok(());
         }
-        if cursor.after.is_none() && self.has_late(Space::Nodes) {
+        if cursor.after.is_none() && self.has_backdated(Space::Nodes) {
             let mut found = Vec::new();
             cursor.done = self.seek_each(index, iter::once(value.clone()), limit, &mut found)? == 1;
             if cursor.done {
@@ -76,7 +76,7 @@ impl RawRead {
             between: (value.as_slice().max(&next), &upper),
             limit,
         };
-        let page = (self.rows > Version(0)).then(|| self.images().index(&rule, self.rows));
+        let page = (self.rows > Version(0)).then(|| self.page_cache().index(&rule, self.rows));
         match page.flatten() {
             Some(found) if cursor.after.is_none() || !found.page.has_changed_much(&value) => {
                 if found.is_interval {

@@ -12,10 +12,10 @@ use std::ops::{ControlFlow, Range};
 use smallvec::SmallVec;
 
 use crate::ids::{ElementId, KeyId, NodeId, RelationshipId};
-use crate::image::directory::{Found, Held, Pages};
-use crate::image::pages::column::{ColumnPage, RANGE_IDS_MIN, Scattered};
-use crate::image::recent_pages::{AtHand, Place, shared_blocks};
-use crate::image::scattered;
+use crate::page_cache::directory::{Found, Held, Pages};
+use crate::page_cache::pages::column::{ColumnPage, RANGE_IDS_MIN, Scattered};
+use crate::page_cache::recent_pages::{AtHand, Place, shared_blocks};
+use crate::page_cache::scattered;
 use crate::read::{RawRead, Result, id_of, place, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::valid_time::timeline::columns::column_value;
@@ -134,7 +134,7 @@ impl RawRead {
     pub fn node_properties_in(&self, ids: Range<u64>, key: KeyId, out: &mut Column) -> Result<()> {
         let (first, last) = (ids.start / BLOCK_IDS, ids.end.saturating_sub(1) / BLOCK_IDS);
         match self.has_all_values(Space::Nodes)
-            && !self.has_late(Space::Nodes)
+            && !self.has_backdated(Space::Nodes)
             && !self.is_written_within(Space::Nodes, first, last)
         {
             true => self.properties_in(Space::Nodes, ids, key, out),
@@ -150,7 +150,7 @@ impl RawRead {
         out: &mut Column,
     ) -> Result<()> {
         if let Some(newer) = self.newer(space) {
-            return self.late_properties(newer, (space, ids), key, out);
+            return self.backdated_properties(newer, (space, ids), key, out);
         }
         let others = self.with_other_values(space, ids)?;
         if others.is_empty() {
@@ -250,7 +250,7 @@ impl RawRead {
         {
             return self.properties(space, ids, key, out);
         }
-        let listed = self.replica.images.column_pages(space, key, self.rows);
+        let listed = self.replica.page_cache.column_pages(space, key, self.rows);
         if let Some(column) = self.of_listed(&listed, ids) {
             self.note_ids(record_in(space), ids.iter().map(|id| id_of(*id)));
             *out = column;
@@ -258,7 +258,7 @@ impl RawRead {
         }
         let numbers = ids.iter().map(|id| id_of(*id));
         let mut at_hand = AtHand::new(numbers.clone());
-        let is_spilling = LazyCell::new(|| self.replica.images.is_spilling());
+        let is_spilling = LazyCell::new(|| self.replica.page_cache.is_spilling());
         let mut copies = 0;
         let find = |id| {
             if copies >= COPIES_MAX && *is_spilling {
@@ -370,7 +370,7 @@ impl RawRead {
         let is_worth = run.is_sorted_by_key(|id| -> ElementId { (*id).into() })
             && self
                 .replica
-                .images
+                .page_cache
                 .records_in_memory(space, id / BLOCK_IDS, self.rows)
                 .is_none();
         if is_worth {
@@ -384,7 +384,7 @@ impl RawRead {
     /// The page with a property of the block of an element.
     fn column_page(&self, space: Space, id: u64, key: KeyId) -> Option<Found<ColumnPage>> {
         self.replica
-            .images
+            .page_cache
             .column(space, key, id / BLOCK_IDS, self.rows)
     }
 
@@ -409,7 +409,7 @@ impl RawRead {
     ) -> Result<()> {
         *out = Column::default();
         let rows = ids.len();
-        let listed = self.replica.images.column_pages(space, key, self.rows);
+        let listed = self.replica.page_cache.column_pages(space, key, self.rows);
         while let Some(&first) = ids.first() {
             let (run, rest) = ids.split_at(length_of_run(ids));
             ids = rest;

@@ -1,6 +1,6 @@
 //! All elements of a view or a label, each whole and once, as exports and imports want them.
 //!
-//! Where the view shows them as they are stored, this is one pass over the rows, and no read images are built for it.
+//! Where the view shows them as they are stored, this is one pass over the rows, and no cached pages are built for it.
 
 use std::ops::ControlFlow;
 

@@ -37,7 +37,7 @@ impl RawRead {
         for run in ids.chunk_by(|id, next| id_of(*id) / BLOCK_IDS == id_of(*next) / BLOCK_IDS) {
             let ((space, first), rows) = (place(run[0].into()), self.rows);
             let page = (rows > Version(0) && self.is_plain(space))
-                .then(|| (self.images()).records_in_memory(space, first / BLOCK_IDS, rows))
+                .then(|| (self.page_cache()).records_in_memory(space, first / BLOCK_IDS, rows))
                 .flatten();
             if page.is_some() {
                 self.note_ids(record_in(space), run.iter().map(|id| id_of(*id)));

@@ -78,7 +78,7 @@ impl RawRead {
         let (mut near, mut lacks_pages) = (Vec::new(), false);
         // It goes on without a page, so that all that are missed get built.
         for (label, _) in all {
-            let Some(found) = self.images().label(label, self.rows) else {
+            let Some(found) = self.page_cache().label(label, self.rows) else {
                 lacks_pages = true;
                 continue;
             };

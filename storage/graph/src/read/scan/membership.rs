@@ -1,7 +1,7 @@
 //! What a scan or a count is about, and which elements of a block the rows of a version have of that.
 
 use crate::ids::{LabelId, NodeId, TypeId, Version};
-use crate::image::arrays::mask::Mask;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::{RawRead, ends_of};
 use crate::schema::index::Target;
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -54,21 +54,21 @@ impl<'t> Among<'t> {
 impl RawRead {
     /// Those of a block in the rows of a version; `None` if a page is missing.
     pub(crate) fn members(&self, among: Among<'_>, block: u64, version: Version) -> Option<Mask> {
-        let images = self.images();
+        let page_cache = self.page_cache();
         Some(match among {
             _ if version == Version(0) => Mask::default(),
             Among::Nodes(None) => {
-                let found = images.records(Space::Nodes, block, version)?;
+                let found = page_cache.records(Space::Nodes, block, version)?;
                 found.page.mask(version.0)
             }
             Among::Nodes(Some(label)) => {
-                let found = images.label(label, version)?;
+                let found = page_cache.label(label, version)?;
                 let next = found.page.block_from(NodeId(block * BLOCK_IDS), version.0);
                 let own = next.filter(|(number, _)| *number == block);
                 own.map_or_else(Mask::default, |(_, mask)| mask)
             }
             Among::Relationships(types) => {
-                let found = images.ends(block, version)?;
+                let found = page_cache.ends(block, version)?;
                 found.page.mask(0, types, version.0)
             }
         })

@@ -136,9 +136,11 @@ impl RawRead {
         let mut extra = Batch::new(limit);
         let last = base.last_if_cut().map(|id| id.0);
         self.each_own(first.into(), last, |id, _| extra.push(NodeId(id)));
-        let mut late = Batch::new(limit);
-        self.each_late(among, (first.0, last), |id, _| Ok(late.push(NodeId(id))))?;
-        let (ids, done) = base.merged(extra).merged(late).end();
+        let mut backdated = Batch::new(limit);
+        self.each_backdated(among, (first.0, last), |id, _| {
+            Ok(backdated.push(NodeId(id)))
+        })?;
+        let (ids, done) = base.merged(extra).merged(backdated).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
         self.note_range(|| {
@@ -166,7 +168,7 @@ impl RawRead {
         let set = SetRange::new(Family::Index, label_prefix(label));
         let lower = cursor.next_key();
         if self.is_plain(Space::Nodes)
-            && let Some(found) = self.replica.images.label(label, self.rows)
+            && let Some(found) = self.replica.page_cache.label(label, self.rows)
         {
             let before = out.len();
             let first = NodeId(cursor.next_id());
@@ -184,7 +186,7 @@ impl RawRead {
             limit,
             |id| id,
             |from, count, ids| {
-                if let Some(found) = self.replica.images.label(label, self.rows) {
+                if let Some(found) = self.replica.page_cache.label(label, self.rows) {
                     found.page.fill(NodeId(from), count, self.rows.0, ids);
                     return Ok(());
                 }
@@ -215,10 +217,12 @@ impl RawRead {
                 }
             });
         }
-        let mut late = Batch::new(limit);
+        let mut backdated = Batch::new(limit);
         let last = base.last_if_cut().map(|id| id.0);
-        self.each_late(among, (first.0, last), |id, _| Ok(late.push(NodeId(id))))?;
-        let (ids, done) = base.merged(extra).merged(late).end();
+        self.each_backdated(among, (first.0, last), |id, _| {
+            Ok(backdated.push(NodeId(id)))
+        })?;
+        let (ids, done) = base.merged(extra).merged(backdated).end();
         let last = ids.last().map(|id| id.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
         self.note_scan(&set, &lower, None, cursor);
@@ -237,10 +241,10 @@ impl RawRead {
         cursor: &mut ScanCursor,
         limit: usize,
     ) -> Option<Range<u64>> {
-        if cursor.done || self.has_late(Space::Nodes) {
+        if cursor.done || self.has_backdated(Space::Nodes) {
             return None;
         }
-        let found = self.replica.images.label(label, self.rows)?;
+        let found = self.replica.page_cache.label(label, self.rows)?;
         let first = NodeId(cursor.next_id());
         let (whole, is_cut) = found.page.run(first, limit.max(1), self.rows.0)?;
         // Within one block a property is one array, with one dictionary.
@@ -372,7 +376,11 @@ impl RawRead {
             next = next.max(block * BLOCK_IDS);
             let end = (block + 1) * BLOCK_IDS;
             let mut goes_on = true;
-            if let Some(found) = self.replica.images.records(Space::Nodes, block, self.rows) {
+            if let Some(found) = self
+                .replica
+                .page_cache
+                .records(Space::Nodes, block, self.rows)
+            {
                 let start = end - BLOCK_IDS;
                 goes_on = found.page.scan(next - start, self.rows.0, |local| {
                     visit(NodeId(start + local))
@@ -381,7 +389,9 @@ impl RawRead {
                 let stored = self.stored();
                 stored.scan_block(NodeId(next).into(), &mut |element, _| {
                     if counts_as_miss() {
-                        self.replica.images.records(Space::Nodes, block, self.rows);
+                        self.replica
+                            .page_cache
+                            .records(Space::Nodes, block, self.rows);
                     }
                     goes_on = visit(NodeId(place(element).1));
                     Ok(proceed(goes_on))
@@ -451,9 +461,9 @@ impl RawRead {
         self.each_own(first.into(), last, |id, state| {
             row_of(RelationshipId(id), state).is_none_or(|row| extra.push(row))
         });
-        let mut late = Batch::new(limit);
-        self.late_relationships(types, (first.0, last), |row| late.push(row))?;
-        let (rows, done) = base.merged(extra).merged(late).end();
+        let mut backdated = Batch::new(limit);
+        self.backdated_relationships(types, (first.0, last), |row| backdated.push(row))?;
+        let (rows, done) = base.merged(extra).merged(backdated).end();
         let last = rows.last().map(|row| row.0.0.to_be_bytes());
         cursor.advance(last.as_ref().map(<[u8; 8]>::as_slice), done);
         rows.into_iter().for_each(visit);
@@ -509,7 +519,7 @@ impl RawRead {
             let start = block * BLOCK_IDS;
             next = next.max(start);
             let mut goes_on = true;
-            if let Some(found) = self.replica.images.ends(block, self.rows) {
+            if let Some(found) = self.replica.page_cache.ends(block, self.rows) {
                 let (local, version) = (next - start, self.rows.0);
                 goes_on = found.page.scan(local, types, version, |local, ends| {
                     visit((RelationshipId(start + local), ends.0, ends.1, ends.2))
@@ -518,7 +528,7 @@ impl RawRead {
                 let element = RelationshipId(next).into();
                 self.stored().scan_block(element, &mut |element, record| {
                     if counts_as_miss() {
-                        self.replica.images.ends(block, self.rows);
+                        self.replica.page_cache.ends(block, self.rows);
                     }
                     let id = RelationshipId(place(element).1);
                     let Some((type_id, from, to)) = record.ends() else {

@@ -7,10 +7,10 @@ use smallvec::SmallVec;
 
 use super::membership::Among;
 use crate::ids::{Direction, KeyId, LabelId, NodeId, RelationshipId, TypeId, Version};
-use crate::image::arrays::mask::Mask;
-use crate::image::directory::Found;
-use crate::image::pages::column::ColumnPage;
-use crate::image::pages::ends::EndsPage;
+use crate::page_cache::arrays::mask::Mask;
+use crate::page_cache::directory::Found;
+use crate::page_cache::pages::column::ColumnPage;
+use crate::page_cache::pages::ends::EndsPage;
 use crate::read::valid_time::timeline_columns::{BlockVerdicts, Verdict};
 use crate::read::{RawRead, ScanCursor, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -146,7 +146,7 @@ impl RawRead {
         let stored = match label {
             _ if self.rows == Version(0) => None,
             Some(label) => {
-                let found = self.images().label(label, self.rows)?;
+                let found = self.page_cache().label(label, self.rows)?;
                 found.page.block_from(first, self.rows.0)
             }
             None => {
@@ -155,8 +155,12 @@ impl RawRead {
                 Some((block, nodes.without_first(passed(block, first.0))))
             }
         };
-        let late = self.late_blocks(Space::Nodes, first.0 / BLOCK_IDS).next();
-        match late.filter(|late| stored.as_ref().is_none_or(|(block, _)| late < block)) {
+        let backdated = self
+            .backdated_blocks(Space::Nodes, first.0 / BLOCK_IDS)
+            .next();
+        match backdated
+            .filter(|backdated| stored.as_ref().is_none_or(|(block, _)| backdated < block))
+        {
             Some(block) => Some((block, Mask::default())),
             None => stored,
         }
@@ -220,7 +224,7 @@ impl RawRead {
     }
 
     fn column_in(&self, (space, block, version): Place, key: KeyId) -> Option<Found<ColumnPage>> {
-        self.images().column(space, key, block, version)
+        self.page_cache().column(space, key, block, version)
     }
 
     /// What a scan has not given yet of the next block of relationships, unless that takes single looks at more than so many.
@@ -243,7 +247,7 @@ impl RawRead {
         self.note_relationships(types);
         let (mut mask, mut ends) = (Mask::default(), None);
         if self.rows > Version(0) {
-            let found = ends.insert(self.images().ends(block, self.rows)?);
+            let found = ends.insert(self.page_cache().ends(block, self.rows)?);
             mask = found.page.mask(passed(block, first), types, self.rows.0);
         }
         let among = Among::Relationships(types);
@@ -254,7 +258,7 @@ impl RawRead {
             mask,
             tested: SmallVec::new(),
             version,
-            ends: Some(ends.or_else(|| self.images().ends(block, version))?),
+            ends: Some(ends.or_else(|| self.page_cache().ends(block, version))?),
         })
     }
 
@@ -274,12 +278,14 @@ impl RawRead {
         if self.has_times_in(space, block) {
             let verdicts = self.settled_verdicts(space, block, first, looks_max)?;
             *mask &= &verdicts.with(Verdict::Stored);
-            let mut late = (verdicts.with(Verdict::Newer)).without_first(passed(block, first));
-            if !late.is_empty() {
-                late &= &self.members(among, block, newer)?;
+            let mut backdated = (verdicts.with(Verdict::Newer)).without_first(passed(block, first));
+            if !backdated.is_empty() {
+                backdated &= &self.members(among, block, newer)?;
             }
-            if !late.is_empty() {
-                return std::mem::replace(mask, late).is_empty().then_some(newer);
+            if !backdated.is_empty() {
+                return std::mem::replace(mask, backdated)
+                    .is_empty()
+                    .then_some(newer);
             }
         }
         // Where nothing is left any rows will do, but the version before the first has no pages.
@@ -305,7 +311,8 @@ impl RawRead {
         }
         for local in unsure.into_locals() {
             let element = space.element(block * BLOCK_IDS + local as u64);
-            let (read, as_recorded) = match self.newer(space).filter(|_| self.is_late(element)) {
+            let (read, as_recorded) = match self.newer(space).filter(|_| self.is_backdated(element))
+            {
                 Some(newer) => (newer, Verdict::Newer),
                 None => (self, Verdict::Stored),
             };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::ids::{LabelId, NodeId, TypeId, Version};
-use crate::image::arrays::mask::Mask;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::scan::columns::ROWS_PER_MISS;
 use crate::read::scan::membership::Among;
 use crate::read::valid_time::Apart;
@@ -36,7 +36,7 @@ impl RawRead {
     fn count(&self, among: Among<'_>, statistic: Statistic) -> Result<u64> {
         let stored = match self.rows {
             Version(0) => 0,
-            rows => (self.images()).count(statistic, rows, || self.stored_count(statistic))?,
+            rows => (self.page_cache()).count(statistic, rows, || self.stored_count(statistic))?,
         };
         let (space, mut by_pages, mut by_looks) = (among.space(), 0, 0);
         let counted = |state: Option<Arc<_>>| i64::from(state.is_some_and(|it| among.has(&it)));
@@ -64,12 +64,13 @@ impl RawRead {
             }
             Some(elements.count() as i64)
         };
-        let (late, mut hidden) = (
+        let (backdated, mut hidden) = (
             verdicts.with(Verdict::Newer),
             verdicts.with(Verdict::Absent),
         );
-        hidden |= &late;
-        let shown = (self.newer(among.space())).map_or(Some(0), |newer| count(late, newer.rows));
+        hidden |= &backdated;
+        let shown =
+            (self.newer(among.space())).map_or(Some(0), |newer| count(backdated, newer.rows));
         let change = shown? - count(hidden, self.rows)?;
         Some((change, verdicts.with(Verdict::Unsure)))
     }

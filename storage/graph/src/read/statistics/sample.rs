@@ -69,7 +69,7 @@ impl RawRead {
         }
         let degree = sum as f64 / count.max(1) as f64;
         // The counts are those of the present, so a sample of the past does not go with them.
-        if self.images().is_recent(self.rows) {
+        if self.page_cache().is_recent(self.rows) {
             self.replica
                 .degrees
                 .lock()

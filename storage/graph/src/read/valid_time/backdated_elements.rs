@@ -9,9 +9,9 @@ use std::sync::{Arc, OnceLock};
 
 use super::backdated_rows::EndedRows;
 use crate::ids::{ElementId, SystemTime, Version};
-use crate::image::arrays::mask::Mask;
 use crate::log::commit_scan::{CommitScan, record_of};
 use crate::log::replica::Replica;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::{Result, place};
 use crate::store::blocks::{BLOCK_IDS, Space};
 
@@ -97,7 +97,7 @@ impl Touches {
 }
 
 /// The elements that the commits of some [`Touches`] touched from one on.
-pub(crate) struct LateElements {
+pub(crate) struct BackdatedElements {
     pub touches: Arc<Touches>,
     /// The time of that one.
     first: SystemTime,
@@ -107,7 +107,7 @@ pub(crate) struct LateElements {
 }
 
 /// Those of one block.
-pub(crate) struct LateBlock {
+pub(crate) struct BackdatedBlock {
     pub all: Mask,
     /// Those that more than one of the commits touched.
     pub repeated: Mask,
@@ -115,7 +115,7 @@ pub(crate) struct LateBlock {
     pub since: SystemTime,
 }
 
-impl LateElements {
+impl BackdatedElements {
     pub(crate) fn new(touches: Arc<Touches>, first: SystemTime) -> Self {
         Self {
             touches,
@@ -140,9 +140,9 @@ impl LateElements {
         (block.last >= self.first).then_some(block)
     }
 
-    pub(crate) fn block(&self, space: Space, number: u64) -> Option<LateBlock> {
+    pub(crate) fn block(&self, space: Space, number: u64) -> Option<BackdatedBlock> {
         let touches = self.touches_of(space, number)?;
-        let mut block = LateBlock {
+        let mut block = BackdatedBlock {
             all: Mask::default(),
             repeated: Mask::default(),
             since: touches.last,
@@ -163,8 +163,8 @@ impl LateElements {
     pub(super) fn blocks_from(&self, space: Space, first: u64) -> impl Iterator<Item = u64> {
         let numbers = self.numbers[space as usize].get_or_init(|| {
             let blocks = self.touches.blocks[space as usize].iter();
-            let late = blocks.filter(|(_, block)| block.last >= self.first);
-            late.map(|(number, _)| *number).collect()
+            let backdated = blocks.filter(|(_, block)| block.last >= self.first);
+            backdated.map(|(number, _)| *number).collect()
         });
         let passed = numbers.partition_point(|number| *number < first);
         numbers[passed..].iter().copied()
@@ -242,20 +242,24 @@ mod tests {
                 });
         let touches = Arc::new(touches);
         for first in 0..commits.len() {
-            let late = LateElements::new(Arc::clone(&touches), commits[first].0.time);
-            let blocks = [0, 1].map(|number| late.block(Space::Nodes, number));
+            let backdated = BackdatedElements::new(Arc::clone(&touches), commits[first].0.time);
+            let blocks = [0, 1].map(|number| backdated.block(Space::Nodes, number));
             let numbers = (0..2).filter(|number| blocks[*number as usize].is_some());
-            assert!(late.blocks_from(Space::Nodes, 0).eq(numbers));
-            assert!(late.are_in(Space::Nodes) && !late.are_in(Space::Relationships));
+            assert!(backdated.blocks_from(Space::Nodes, 0).eq(numbers));
+            assert!(backdated.are_in(Space::Nodes) && !backdated.are_in(Space::Relationships));
             for id in (0..12).chain(BLOCK_IDS - 40..NODES + 2) {
                 let own = commits[first..].iter().filter(|(_, ids)| ids.contains(&id));
                 let times = Vec::from_iter(own.map(|(commit, _)| commit.time));
                 let only = times
                     .first()
                     .map(|time| (times.len() == 1).then_some(*time));
-                assert_eq!(late.only_touch(NodeId(id).into()), only, "{first}, {id}");
+                assert_eq!(
+                    backdated.only_touch(NodeId(id).into()),
+                    only,
+                    "{first}, {id}"
+                );
                 let block = blocks[(id / BLOCK_IDS) as usize].as_ref();
-                let is_in = |mask: fn(&LateBlock) -> &Mask| {
+                let is_in = |mask: fn(&BackdatedBlock) -> &Mask| {
                     block.is_some_and(|it| mask(it).contains(local_of(id)))
                 };
                 assert_eq!(

@@ -1,4 +1,4 @@
-//! Which lists of relationships, and which values of indexes, had rows of late elements that the newer view lacks.
+//! Which lists of relationships, and which values of indexes, had rows of backdated elements that the newer view lacks.
 //!
 //! Few have. All others are read from the pages of that view alone, without a look into the closed rows for each. Finding out takes a
 //! pass over the closed rows of a kind. It is tried whenever the number of such looks has doubled, and given up once it has taken as
@@ -13,7 +13,7 @@ use foldhash::fast::FixedState;
 use parking_lot::Mutex;
 use roaring::RoaringBitmap;
 
-use super::backdated::Late;
+use super::backdated::Backdated;
 use crate::ids::{Direction, IndexId, NodeId, Version};
 use crate::read::{RawRead, Result};
 use crate::schema::index::RuleDefinition;
@@ -25,7 +25,7 @@ use crate::store::rows::{VERSION_BYTES, adjacency_prefix};
 /// So many closed rows are passed in the time of one look.
 const ROWS_PER_LOOK: usize = 16;
 
-/// What is known of that for some late elements.
+/// What is known of that for some backdated elements.
 #[derive(Default)]
 pub(crate) struct EndedRows {
     adjacency: Search,
@@ -86,15 +86,15 @@ impl Search {
 }
 
 impl RawRead {
-    /// The lists; `None` while they are not known, and if no relationship is late.
+    /// The lists; `None` while they are not known, and if no relationship is backdated.
     pub(crate) fn ended_lists(&self) -> Result<Option<&Ended>> {
-        let Some(late) = self.late_in(Space::Relationships) else {
+        let Some(backdated) = self.backdated_in(Space::Relationships) else {
             return Ok(None);
         };
         let list = 1..1 + adjacency_prefix(NodeId(0), Direction::Outgoing).len();
-        let found = late.elements.ended.adjacency.get(|rows_max| {
+        let found = backdated.elements.ended.adjacency.get(|rows_max| {
             let all = closed_adjacency_prefix(&[]);
-            late.pass_closed(Space::Relationships, &all, rows_max, |key, _| {
+            backdated.pass_closed(Space::Relationships, &all, rows_max, |key, _| {
                 hash(&key[list.clone()])
             })
         })?;
@@ -103,21 +103,21 @@ impl RawRead {
 
     /// The same for the values of an index.
     pub(crate) fn ended_values(&self, rule: &RuleDefinition) -> Result<Option<Arc<Ended>>> {
-        let Some(late) = self.late_in(rule.space()) else {
+        let Some(backdated) = self.backdated_in(rule.space()) else {
             return Ok(None);
         };
-        let searches = &late.elements.ended.indexes;
+        let searches = &backdated.elements.ended.indexes;
         let search = Arc::clone(searches.lock().entry(rule.id).or_default());
         let found = search.get(|rows_max| {
             let all = rule.set().closed_prefix();
-            late.pass_closed(rule.space(), &all, rows_max, |_, value| hash(value))
+            backdated.pass_closed(rule.space(), &all, rows_max, |_, value| hash(value))
         })?;
         Ok(found.cloned())
     }
 }
 
-impl Late {
-    /// The hashes of the closed rows with a prefix that late elements had lost by the newer view; `None` if more than so many rows
+impl Backdated {
+    /// The hashes of the closed rows with a prefix that backdated elements had lost by the newer view; `None` if more than so many rows
     /// have the prefix. `hash_of` is given the key, and what stands between its segment and the id.
     fn pass_closed(
         &self,

@@ -2,7 +2,7 @@
 //!
 //! Without stated times nothing of this is asked: an element holds from its commit on, so the rows of a version are
 //! what held at its time, and a view of an earlier instant is one of the rows of then. Where times were stated, two
-//! kinds of elements are looked at one by one: those that do not always hold as their record has them, and *late*
+//! kinds of elements are looked at one by one: those that do not always hold as their record has them, and *backdated*
 //! ones, of which a commit after the view's rows says something earlier. Rows only tell where to look; what counts is
 //! the [timeline](crate::valid_time::timeline) of the element.
 
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use self::backdated::Late;
+use self::backdated::Backdated;
 use self::backdated_elements::local_of;
 use self::resolved::Resolved;
 use self::timeline_columns::{Judged, Verdict};
@@ -29,8 +29,8 @@ use super::{RawRead, Result, place};
 use crate::clock::Clock;
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, SystemTime, TypeId, Version};
-use crate::image::arrays::mask::Mask;
 use crate::log::replica::Replica;
+use crate::page_cache::arrays::mask::Mask;
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::ElementState;
 use crate::store::kv::Family;
@@ -46,7 +46,7 @@ use crate::valid_time::timeline::{TIMELINE_KEY, state_at};
 pub(crate) struct Moment {
     pub(super) instant: SystemTime,
     pub(super) stated: Arc<Stated>,
-    pub(super) late: Option<Late>,
+    pub(super) backdated: Option<Backdated>,
     /// By space. The clones of a view share it.
     pub(super) judged: Arc<[Judged; 2]>,
     resolved: Arc<Resolved>,
@@ -71,7 +71,7 @@ impl Caught {
     }
 }
 
-/// Where an element that was written by the view's own transaction, or late, stands in a view.
+/// Where an element that was written by the view's own transaction, or backdated, stands in a view.
 pub(super) struct Apart {
     pub element: ElementId,
     /// Its state as the rows of the view have it.
@@ -87,7 +87,7 @@ impl Moment {
         Some(Self {
             instant: own.map_or_else(|| replica.now(clock), OwnWrites::began),
             stated,
-            late: None,
+            backdated: None,
             judged: Arc::default(),
             resolved: Arc::default(),
         })
@@ -104,19 +104,19 @@ impl RawRead {
         self.note_history();
         let known = self.version;
         let replica = &self.replica;
-        let (mut rows, mut late) = (known, None);
+        let (mut rows, mut backdated) = (known, None);
         let stated = replica.stated.get().unwrap_or_default();
         if instant < replica.version_time(known)? {
             rows = replica.version_or_zero(instant)?.min(known);
             replica.check_at_hand(rows)?;
-            late = Late::new(self, &stated, rows)?;
+            backdated = Backdated::new(self, &stated, rows)?;
         }
         Ok(Self {
             rows,
             moment: Some(Moment {
                 instant,
                 stated,
-                late,
+                backdated,
                 judged: Arc::default(),
                 resolved: Arc::default(),
             }),
@@ -155,7 +155,9 @@ impl RawRead {
     #[inline]
     pub(super) fn are_without_times(&self, among: Among<'_>) -> bool {
         let moment = self.moment.as_ref();
-        moment.is_none_or(|moment| moment.stated.is_without(among) && !self.has_late(among.space()))
+        moment.is_none_or(|moment| {
+            moment.stated.is_without(among) && !self.has_backdated(among.space())
+        })
     }
 
     /// Where times were stated, unless the view has no rows.
@@ -169,17 +171,20 @@ impl RawRead {
         self.stated().is_some_and(|stated| stated.has(space, id))
     }
 
-    /// Whether that is so for a block, or it has late elements.
+    /// Whether that is so for a block, or it has backdated elements.
     pub(super) fn has_times_in(&self, space: Space, block: u64) -> bool {
-        self.is_timed_at(space, block * BLOCK_IDS) || self.has_late_in(space, block)
+        self.is_timed_at(space, block * BLOCK_IDS) || self.has_backdated_in(space, block)
     }
 
     /// Those blocks of a space.
     pub(super) fn blocks_with_times(&self, space: Space) -> BTreeSet<u64> {
-        (self.timed_blocks(space).chain(self.late_blocks(space, 0))).collect()
+        (self
+            .timed_blocks(space)
+            .chain(self.backdated_blocks(space, 0)))
+        .collect()
     }
 
-    /// The same without those that only have late elements, in no order.
+    /// The same without those that only have backdated elements, in no order.
     pub(super) fn timed_blocks(&self, space: Space) -> impl Iterator<Item = u64> {
         self.stated()
             .into_iter()
@@ -221,20 +226,20 @@ impl RawRead {
         {
             return Ok(Seen::Own(state));
         }
-        if self.is_late(element) {
-            return Ok(Seen::Own(self.late_state(element)?));
+        if self.is_backdated(element) {
+            return Ok(Seen::Own(self.backdated_state(element)?));
         }
         Ok(self.timed_state(element)?.map_or(Seen::AsStored, Seen::Own))
     }
 
-    /// Whether a stored row of an element counts. If the element was written here or is late, it does not: such
+    /// Whether a stored row of an element counts. If the element was written here or is backdated, it does not: such
     /// elements are added by themselves. `has_row` tells for a state of the element whether it has the row.
     pub(super) fn is_given(
         &self,
         element: ElementId,
         has_row: impl FnOnce(&ElementState) -> bool,
     ) -> Result<bool> {
-        if self.is_written(element) || self.is_late(element) {
+        if self.is_written(element) || self.is_backdated(element) {
             return Ok(false);
         }
         let state = self.timed_state(element)?;
@@ -268,7 +273,7 @@ impl RawRead {
         Ok(state.flatten())
     }
 
-    /// All elements of a space that the view does not show as its rows have them: written by its transaction, late, or with
+    /// All elements of a space that the view does not show as its rows have them: written by its transaction, backdated, or with
     /// another state at its instant.
     pub(super) fn apart(&self, space: Space) -> Result<Vec<Apart>> {
         let mut apart = Vec::new();
@@ -329,9 +334,9 @@ impl RawRead {
         Ok(())
     }
 
-    /// The elements of a block that are late, or whose records have a timeline.
+    /// The elements of a block that are backdated, or whose records have a timeline.
     pub(super) fn with_times_in(&self, space: Space, block: u64) -> Result<Mask> {
-        let mut found = self.late_of_block(space, block).unwrap_or_default();
+        let mut found = self.backdated_of_block(space, block).unwrap_or_default();
         if self.is_timed_at(space, block * BLOCK_IDS) {
             let first = space.element(block * BLOCK_IDS);
             self.stored().scan_block(first, &mut |element, record| {

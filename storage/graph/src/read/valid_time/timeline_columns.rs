@@ -8,10 +8,10 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::backdated::Late;
-use super::backdated_elements::{LateBlock, local_of};
+use super::backdated::Backdated;
+use super::backdated_elements::{BackdatedBlock, local_of};
 use crate::ids::{ElementId, KeyId, SystemTime, Version};
-use crate::image::arrays::mask::Mask;
+use crate::page_cache::arrays::mask::Mask;
 use crate::read::scan::membership::Among;
 use crate::read::{RawRead, Result, id_of, place, record_in};
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -33,7 +33,7 @@ pub(crate) enum Verdict {
     Stored,
     /// It does not hold.
     Absent,
-    /// It is late, and as the newer view has it.
+    /// It is backdated, and as the newer view has it.
     Newer,
     /// It has to be looked at by itself.
     Unsure,
@@ -178,10 +178,11 @@ impl RawRead {
         let Some(SystemTime(instant)) = self.valid_instant() else {
             return Ok(verdicts);
         };
-        let (late, mut timed, mut told_late) = (self.late_in(space), Vec::new(), Vec::new());
+        let (backdated, mut timed, mut told_backdated) =
+            (self.backdated_in(space), Vec::new(), Vec::new());
         for (at, &id) in ids.iter().enumerate() {
-            match late.and_then(|late| late.elements.only_touch(id.into())) {
-                Some(only) => told_late.push((at, only)),
+            match backdated.and_then(|backdated| backdated.elements.only_touch(id.into())) {
+                Some(only) => told_backdated.push((at, only)),
                 None if self.is_timed_at(space, id_of(id)) => timed.push(at),
                 None => {}
             }
@@ -196,12 +197,12 @@ impl RawRead {
                 _ => Verdict::Stored,
             };
         }
-        let Some(Late { newer, .. }) = late else {
+        let Some(Backdated { newer, .. }) = backdated else {
             return Ok(verdicts);
         };
-        let told_ids = told_late.iter().map(|(at, _)| ids[*at]).collect();
+        let told_ids = told_backdated.iter().map(|(at, _)| ids[*at]).collect();
         let bounds = newer.bounds_of(space, told_ids, KNOWN_KEYS)?;
-        for ((at, only), bounds) in told_late.into_iter().zip(bounds) {
+        for ((at, only), bounds) in told_backdated.into_iter().zip(bounds) {
             verdicts[at] = match bounds {
                 (Some(first), last) if (first..=last.unwrap_or(i64::MAX)).contains(&instant) => {
                     Verdict::Newer
@@ -226,7 +227,7 @@ impl RawRead {
         }
         // That page is far smaller than the one of the records.
         if space == Space::Relationships
-            && let Some(found) = self.images().ends(id / BLOCK_IDS, self.rows)
+            && let Some(found) = self.page_cache().ends(id / BLOCK_IDS, self.rows)
         {
             return Ok(found.page.get(id % BLOCK_IDS, self.rows.0).is_some());
         }
@@ -243,21 +244,21 @@ impl RawRead {
             verdicts.set(&last(Ordering::Less, instant), Verdict::Absent);
             verdicts.set(&first(Ordering::Equal, IRREGULAR), Verdict::Unsure);
         }
-        let Some(late) = self.late_in(space) else {
+        let Some(backdated) = self.backdated_in(space) else {
             return Some(verdicts);
         };
-        let Some(LateBlock {
+        let Some(BackdatedBlock {
             all,
             repeated,
             since,
-        }) = late.elements.block(space, block)
+        }) = backdated.elements.block(space, block)
         else {
             return Some(verdicts);
         };
-        let [first, last] = KNOWN_KEYS.map(|key| late.newer.compared(space, block, key));
+        let [first, last] = KNOWN_KEYS.map(|key| backdated.newer.compared(space, block, key));
         let stored = self.members(Among::all(space), block, self.rows);
         let ((first, last), stored) = first.zip(last).zip(stored)?;
-        // A period that began before the late commit of its element was stated by a late one. If there is no other, and the rows of the view
+        // A period that began before the backdated commit of its element was stated by a backdated one. If there is no other, and the rows of the view
         // lack the element, that period is all there is.
         let mut stated_once = first(Ordering::Less, since.0);
         stated_once &= &all;
@@ -280,7 +281,7 @@ impl RawRead {
         key: KeyId,
     ) -> Option<impl Fn(Ordering, i64) -> Mask> {
         let (found, Version(version)) = (
-            self.images().column(space, key, block, self.rows)?,
+            self.page_cache().column(space, key, block, self.rows)?,
             self.rows,
         );
         Some(move |side, value| {

@@ -102,7 +102,7 @@ impl RawRead {
                 Ok(record.property_bytes(TIMELINE_KEY)?.is_some())
             })?
             .unwrap_or(true);
-        if !is_timed && !self.is_late(element) {
+        if !is_timed && !self.is_backdated(element) {
             let Some((from, to)) = self.stored_interval(element)? else {
                 return Ok(None);
             };

@@ -9,7 +9,7 @@
 //!
 //! The first programs laid the rows of one property of nodes elsewhere, where those still are:
 //! [`RuleDefinition::is_by_property`]. An element may have no row under a rule, one, or many. The rows are a set like those of a label,
-//! with closed twins, and ranges of them are certified as such.
+//! with history rows, and ranges of them are certified as such.
 
 pub(crate) mod fulltext;
 mod rows;

@@ -1,4 +1,4 @@
-//! The in-memory twin of the store: one map per family, and what a crash would leave of it.
+//! The store in memory: one map per family, and what a crash would leave of it.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

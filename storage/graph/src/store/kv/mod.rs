@@ -1,6 +1,6 @@
 //! The ordered store under a graph: rows of bytes in six families, written atomically.
 //!
-//! Two implementations stand side by side: `RocksStore` on disk (with the feature `rocks`) and [`MemoryStore`], the twin for
+//! Two implementations stand side by side: `RocksStore` on disk (with the feature `rocks`) and [`MemoryStore`], which is for
 //! tests and throw-away graphs, which models what a crash leaves. Both pass one suite
 //! ([`conformance`]).
 //!
@@ -47,7 +47,7 @@ pub enum Family {
     Adjacency = 1,
     /// Current label and property rows.
     Index = 2,
-    /// The closed twins of all rows above.
+    /// The history rows of all sets above.
     Closed = 3,
     /// Commits: header and touched elements; log indexes; times.
     Entry = 4,

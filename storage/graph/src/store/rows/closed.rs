@@ -1,4 +1,4 @@
-//! The closed twins: what ended, kept apart from what is in force.
+//! The history rows: what ended, kept apart from what is in force.
 //!
 //! ```text
 //! element version   0 ‖ kind(1) ‖ id(8) ‖ to(6)                    → record (with its from)

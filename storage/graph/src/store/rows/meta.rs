@@ -22,7 +22,7 @@
 //! 17 ‖ space(1) ‖ block(8)           → the first id behind those whose rows this member has removed
 //! 18 ‖ space(1) ‖ block(8)           → 1 if properties differ by time, else 0: a block with stated times ahead
 //! 19 ‖ version(6)                    → nothing: a commit that says something of instants before it
-//! 20 ‖ leaf(8)                       → the whole entry of a turn
+//! 20 ‖ leaf(8)                       → the whole entry of an incarnation entry
 //! 21                                 → boundary, cold leaves      see [`crate::cold`]
 //! 22 ‖ sha256(32)                    → a cold file
 //! 23                                 → the boundary up to which this member has removed rows
@@ -52,8 +52,8 @@ pub const TIMELINE_FORMAT: u32 = 4;
 /// The same where a deletion says where it comes from.
 pub const DELETION_FORMAT: u32 = 5;
 
-/// The same where the history has a [turn](crate::log::incarnation).
-pub const TURN_FORMAT: u32 = 6;
+/// The same where the history has an [incarnation entry](crate::log::incarnation).
+pub const INCARNATION_FORMAT: u32 = 6;
 
 /// The same where the data has rules that older programs would ignore: policies and residency.
 pub const POLICY_FORMAT: u32 = 7;
@@ -89,14 +89,14 @@ const RULE: u8 = 12;
 const JOB_STEP: u8 = 13;
 const REMOVED: u8 = 17;
 const TIMED_BLOCK: u8 = 18;
-const LATE: u8 = 19;
-const TURN: u8 = 20;
+const BACKDATED: u8 = 19;
+const INCARNATION: u8 = 20;
 const COLD_FILE: u8 = 22;
 
-/// Key of the turn that is a leaf of the ledger. The value is its whole entry.
+/// Key of the incarnation entry that is a leaf of the ledger. The value is its whole entry.
 #[must_use]
-pub fn turn_key(leaf: u64) -> [u8; 9] {
-    let mut key = [TURN; 9];
+pub fn incarnation_entry_key(leaf: u64) -> [u8; 9] {
+    let mut key = [INCARNATION; 9];
     key[1..].copy_from_slice(&leaf.to_be_bytes());
     key
 }
@@ -245,7 +245,7 @@ pub fn read_format(bytes: &[u8]) -> Result<u32, DecodeError> {
     super::read_u32(&mut Reader::new(bytes), "store format")
 }
 
-/// Who the graph is. The first entry of its log sets it; a copy gets another id, and a turn another incarnation.
+/// Who the graph is. The first entry of its log sets it; a copy gets another id, and an incarnation entry another incarnation.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Identity {
     /// The id of the graph.
@@ -254,7 +254,7 @@ pub struct Identity {
     pub incarnation: u64,
     /// When it was made.
     pub created: SystemTime,
-    /// The key of the salts in effect hashes, up to the first [turn](crate::log::incarnation).
+    /// The key of the salts in effect hashes, up to the first [incarnation entry](crate::log::incarnation).
     pub salt_key: [u8; 32],
     /// A closed segment of at most this many rows is never sealed.
     pub segment_rows_min: u32,
@@ -478,14 +478,14 @@ pub fn timed_block_key(space: u8, block: u64) -> Key {
 
 /// The start of all rows of commits that say something of the past.
 #[must_use]
-pub fn late_prefix() -> Key {
-    tagged(LATE, &[])
+pub fn backdated_prefix() -> Key {
+    tagged(BACKDATED, &[])
 }
 
 /// Key of the row of a commit that says something of instants before it.
 #[must_use]
-pub fn late_key(version: Version) -> Key {
-    tagged(LATE, &[&version_bytes(version)])
+pub fn backdated_key(version: Version) -> Key {
+    tagged(BACKDATED, &[&version_bytes(version)])
 }
 
 /// Reads the key of a row about a block.

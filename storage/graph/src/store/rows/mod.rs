@@ -10,7 +10,7 @@
 //! | element | [`element_key`] → record |
 //! | adjacency | [`AdjacencyKey`] → [`from_value`] |
 //! | index | [`label_key`], rows of [rules](crate::schema::index) → [`from_value`] |
-//! | closed | twins of all these: [`closed`] |
+//! | closed | the history rows of all these: [`closed`] |
 //! | entry | [`entry`] |
 //! | meta | [`meta`] |
 

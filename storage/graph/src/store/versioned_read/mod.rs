@@ -1,8 +1,8 @@
-//! What the store holds as of a version: current rows where they reach back far enough, closed
-//! twins where not.
+//! What the store holds as of a version: current rows where they reach back far enough, history
+//! rows where not.
 //!
 //! Reading needs no store snapshot. A row in force at version `v` is either still current with
-//! `from ≤ v`, or has been moved to its closed twin by a later commit, in one atomic batch. So a
+//! `from ≤ v`, or has become a history row by a later commit, in one atomic batch. So a
 //! read looks at the current rows *first* and at the closed ones after, and cannot miss it in
 //! between. The closed rows are looked at only if some batch after `v` has begun to be written
 //! ([`Stored::is_past`], asked *after* the current rows were read), so reads of the latest version

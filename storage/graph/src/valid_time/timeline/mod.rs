@@ -363,7 +363,7 @@ pub(crate) struct Told {
     /// It has other properties at other times.
     pub varies: bool,
     /// Something is said of instants before the commit.
-    pub is_late: bool,
+    pub is_backdated: bool,
 }
 
 impl Told {
@@ -382,7 +382,7 @@ impl Told {
         told.is_apart =
             told.varies || timeline.holds_throughout(time, Period::since(time))? != Some(true);
         timeline.each(false, Period::before(time), |_, content| {
-            told.is_late |= content != Content::Silent;
+            told.is_backdated |= content != Content::Silent;
             Ok(())
         })?;
         Ok(told)
