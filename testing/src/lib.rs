@@ -5,3 +5,4 @@ pub mod http;
 pub mod object_store;
 pub mod process;
 pub mod skip;
+pub mod wait;

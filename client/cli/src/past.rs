@@ -88,7 +88,7 @@ pub fn fork(graph: &str, to: &str, moment: Option<&Point>) -> String {
     )
 }
 
-/// The arguments of `graph.retain`. An older server refuses the options, and so deletes nothing by mistake.
+/// The arguments of `graph.retain`.
 pub fn retention(
     graph: &str,
     period: &Kept,

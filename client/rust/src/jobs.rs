@@ -1,5 +1,4 @@
-//! Long work at a server: transactions that run, indexes that are being built, imports, exports, long queries and
-//! verifications.
+//! Long work at a server: transactions that run, indexes that are being built, imports, backups and so on.
 
 use retrograph_proto::v1;
 use retrograph_proto::v1::follow_job_response::Part;
@@ -29,6 +28,10 @@ pub enum JobKind {
     Query,
     /// A check of all that a graph stores.
     Verification,
+    /// A run of an adapter.
+    Adapter,
+    /// Work of the server, such as a backup. [`Job::id`] begins with the name of its kind.
+    Server,
 }
 
 /// How far a job is.
@@ -79,6 +82,8 @@ pub struct Job {
     pub last_version: Option<u64>,
     /// Why it cannot go on, if it cannot.
     pub trouble: Option<String>,
+    /// For work of the server: the member that runs it. Work that outlasts a restart has none.
+    pub member: Option<u64>,
 }
 
 impl From<v1::Job> for Job {
@@ -90,6 +95,8 @@ impl From<v1::Job> for Job {
             v1::JobKind::Export => JobKind::Export,
             v1::JobKind::Query => JobKind::Query,
             v1::JobKind::Verification => JobKind::Verification,
+            v1::JobKind::Adapter => JobKind::Adapter,
+            v1::JobKind::Server => JobKind::Server,
             v1::JobKind::Unspecified => JobKind::Unknown,
         };
         let state = match job.state() {
@@ -115,6 +122,7 @@ impl From<v1::Job> for Job {
             steps: job.steps,
             last_version: job.last_version,
             trouble: text(job.trouble),
+            member: job.member,
         }
     }
 }
@@ -176,6 +184,8 @@ impl Jobs {
             JobKind::Export => v1::JobKind::Export,
             JobKind::Query => v1::JobKind::Query,
             JobKind::Verification => v1::JobKind::Verification,
+            JobKind::Adapter => v1::JobKind::Adapter,
+            JobKind::Server => v1::JobKind::Server,
             JobKind::Unknown => v1::JobKind::Unspecified,
         });
         let message = v1::ListJobsRequest {
@@ -199,7 +209,7 @@ pub enum ManifestPart {
         /// The data of that leaf: the header of a commit for an import, else JSON.
         entry: Vec<u8>,
     },
-    /// The signed tree head that the proofs lead to; it follows the last step.
+    /// The signed tree head that the following proofs lead to.
     TreeHead(String),
     /// The hashes beside the way from a step to the root; they come in the order of the steps.
     Proof(Vec<Vec<u8>>),
@@ -238,7 +248,26 @@ impl Client {
     /// # Errors
     /// If the server cannot be reached or refuses.
     pub async fn follow_job(&self, id: impl Into<String>) -> Result<FollowedJob, Error> {
-        let message = v1::FollowJobRequest { job_id: id.into() };
+        self.follow(id.into(), false).await
+    }
+
+    /// The steps of a job from the first on, each followed by its proof at once. A tree head comes before the steps whose proofs
+    /// lead to it.
+    ///
+    /// # Errors
+    /// If the server cannot be reached or refuses.
+    pub async fn follow_job_with_proofs(
+        &self,
+        id: impl Into<String>,
+    ) -> Result<FollowedJob, Error> {
+        self.follow(id.into(), true).await
+    }
+
+    async fn follow(&self, job_id: String, prove_each_step: bool) -> Result<FollowedJob, Error> {
+        let message = v1::FollowJobRequest {
+            job_id,
+            prove_each_step,
+        };
         let answer = call!(self, true, JobsClient, follow_job, message)?;
         let link = self.link();
         Ok(FollowedJob { link, answer })

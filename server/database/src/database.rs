@@ -40,8 +40,10 @@ use crate::data_dir::{DataDir, DataDirError};
 use crate::group::Group;
 use crate::group_location::Place;
 use crate::index_builder::{self, Notifier};
+use crate::jobs::{self, Jobs};
 use crate::keyring::MemberKeyring;
 use crate::maintenance::{self, Groups};
+use crate::objections::Objections;
 use crate::procedures;
 use crate::receipts::{self, Receipts};
 use crate::registry::{
@@ -94,6 +96,8 @@ pub struct Database {
     _index_builder: Task,
     _maintenance: Task,
     pub(crate) tasks: Tasks,
+    pub(crate) jobs: Jobs,
+    pub(crate) objections: Objections,
     pub(crate) engine: Engine,
     pub(crate) groups: Groups,
     pub(crate) system: Arc<Group>,
@@ -337,6 +341,8 @@ impl Database {
             _index_builder: index_builder,
             _maintenance: maintenance,
             tasks,
+            jobs: Jobs::default(),
+            objections: Objections::default(),
             engine,
             groups,
             system,
@@ -367,6 +373,7 @@ impl Database {
         });
         procedures::register(&database);
         receipts::register(&database);
+        jobs::register(&database);
         residency::register(&database);
         // In a cluster that was done before, and the thread for the places of graphs removes what was dropped.
         if !database.is_read_only() && database.member.is_none() {
@@ -392,6 +399,12 @@ impl Database {
     /// As [`Self::open`].
     pub fn check(path: &Path) -> Result<(), DatabaseError> {
         Ok(DataDir::check(path)?)
+    }
+
+    /// The id of this member. A database that belongs to no cluster has the id that it keeps after founding one.
+    #[must_use]
+    pub fn member_id(&self) -> MemberId {
+        self.member.as_ref().map_or(ALONE, |member| member.id)
     }
 
     /// The data directory.

@@ -14,6 +14,8 @@ use retrograph_raft::{GroupId, LogError};
 use crate::data_dir::DataDirError;
 use crate::database::{Database, DatabaseError, NAME_BYTES_MAX, SYSTEM};
 use crate::health::report;
+use crate::objections::GraphChange;
+use crate::registry::RegistryError;
 use crate::registry::{self, GraphInfo, doing};
 
 /// How often a drop waits for the archive again because another commit has come.
@@ -106,6 +108,15 @@ impl Database {
         // A restored graph has its holds in its own log. This also waits for an election.
         let graph = self.current_graph(name).ok();
         self.check_not_held(&listed)?;
+        let objection = self
+            .records()
+            .and_then(|records| self.objection(&records, listed.group, GraphChange::Drop));
+        if let Some(reason) = objection.map_err(|error| RegistryError::Change(error.into()))? {
+            return Err(DatabaseError::Objected {
+                graph: listed.name,
+                reason,
+            });
+        }
         let pause = self.archive_to_end(&listed, graph.as_ref())?;
         let opening = self.opening.lock();
         let info = self.known(name)?;

@@ -12,8 +12,8 @@ use retrograph_graph::{BuildWaker, CommitError, Graph, StepBounds};
 use retrograph_raft::GroupId;
 use retrograph_runtime::{Backoff, Round, Schedule, Task, Tasks, Waker};
 
+use crate::jobs::record_builds;
 use crate::maintenance::Groups;
-use crate::receipts::record_builds;
 
 /// After a step that failed, the next one is tried when this has passed.
 const RETRY: Duration = Duration::from_secs(1);

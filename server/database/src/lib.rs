@@ -32,8 +32,10 @@ mod health;
 mod holds;
 mod index_builder;
 mod internal_graphs;
+mod jobs;
 mod keyring;
 mod maintenance;
+mod objections;
 mod procedures;
 mod read_only;
 mod receipts;
@@ -44,6 +46,7 @@ mod retention;
 mod schema_assert;
 mod statistics;
 mod system_records;
+mod typed_records;
 
 pub use aliases::Resolved;
 pub use backup::Backup;
@@ -67,15 +70,20 @@ pub use fork::ForkError;
 pub use group::FlushError;
 pub use health::Trouble;
 pub use holds::HoldInfo;
+pub use jobs::{
+    CancelJob, DurableJob, JobCounter, JobKind, JobProgress, JobStart, JobState, JobStep,
+    RunningImport, RunningJob, kinds as job_kinds,
+};
 pub use keyring::{
     KEYRING_FILE, KeyringError, MemberKeyring, generation_domain, restore_keyring, subject_key,
     text_domain,
 };
+pub use objections::{GraphChange, Objection};
 pub use receipts::{
-    Difference, JobKind, JobProgress, JobState, JobStep, KeptOpening, Receipt, ReceiptError,
-    ReceiptPolicy, RecordedRequest, Replay, ReplayError, Scope, Traffic, Verdict, Wanted, Withheld,
-    check_openings, is_time_observed, is_uncommitted, keep_records, ledger_name, policies_in_force,
-    read_parameters, recorded_signing_keys, spend_of, write_output, write_parameters,
+    Difference, KeptOpening, Receipt, ReceiptError, ReceiptPolicy, RecordedRequest, Replay,
+    ReplayError, Scope, Traffic, Verdict, Wanted, Withheld, check_openings, is_time_observed,
+    is_uncommitted, keep_records, ledger_name, policies_in_force, read_parameters,
+    recorded_signing_keys, spend_of, write_output, write_parameters,
 };
 pub use registry::Relative;
 pub use registry::policies::{StoredPolicy, StoredPrivilege};
@@ -84,3 +92,4 @@ pub use residency::ResidencyError;
 pub use retention::{Retention, TierPolicy};
 pub use statistics::{GraphStatistics, Statistics};
 pub use system_records::{Record, Records};
+pub use typed_records::{Field, SystemRecord, damaged_record, datetime};

@@ -16,7 +16,8 @@ use crate::database::Database;
 /// How often a transaction is tried that conflicts with the changes of graphs and members.
 const ATTEMPTS_MAX: usize = 10;
 
-/// A map that a statement has returned as its only column. A missing field reads as empty or zero.
+/// A map that a statement has returned as its only column. A missing field reads as empty or zero, so read a stored
+/// record as a [`SystemRecord`](crate::SystemRecord).
 #[derive(Clone, Debug)]
 pub struct Record(Arc<Map>);
 

@@ -1,7 +1,7 @@
 //! What the features have added to a database, as a server asks for it.
 
 use std::any::Any;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io;
 use std::sync::Arc;
 
@@ -22,6 +22,8 @@ type LeaderAnswer = dyn Fn(&Database, &str) -> Result<String, String> + Send + S
 #[derive(Default)]
 pub struct Host {
     pub(crate) kept: Mutex<Vec<Box<dyn Send>>>,
+    /// The labels of the features' records.
+    pub(crate) labels: HashSet<&'static str>,
     pub(crate) metrics: Vec<Box<Metrics>>,
     pub(crate) observers: Vec<Box<Observer>>,
     pub(crate) flags: Vec<Box<Flags>>,
@@ -41,6 +43,10 @@ impl Host {
         extensions: &[Arc<dyn Extension>],
     ) -> io::Result<Self> {
         let mut registry = Registry::new(database, environment);
+        if registry.server().is_some() {
+            // This task ends last, and so records how the jobs of the features have ended.
+            registry.keep(database.record_jobs()?);
+        }
         for extension in extensions {
             extension.register(&mut registry)?;
         }

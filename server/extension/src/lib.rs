@@ -18,6 +18,9 @@ pub use registry::Registry;
 pub use retrograph_engine::functions::Signature;
 pub use retrograph_runtime::metrics::{Exposition, Kind};
 pub use retrograph_runtime::{Backoff, Round, Schedule};
+pub use retrograph_server::{
+    DurableJob, GraphChange, JobKind, JobStart, JobState, RunningJob, record,
+};
 pub use statement::{Ending, Statement};
 
 /// A feature.
@@ -25,7 +28,7 @@ pub trait Extension: Send + Sync {
     /// Adds the feature to a database. It is called once for each database, in a server and in a local command alike.
     ///
     /// # Errors
-    /// A thread of the feature cannot be started.
+    /// A thread of the feature cannot be started, or another feature owns one of its records.
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()>;
 }
 

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use retrograph_engine::QueryError;
 use retrograph_engine::functions::Signature;
+use retrograph_graph::CommitInfo;
 use retrograph_identity::{Authenticator, Entry, Rows};
 use retrograph_runtime::metrics::Exposition;
 use retrograph_runtime::{Round, Schedule};
-use retrograph_server::{Database, Records};
+use retrograph_server::{Database, GraphChange, JobKind, JobStep, Records, SystemRecord};
 
 use crate::{
     Call, Environment, FlagState, Host, Members, Serving, Statement, UnderPolicy, procedure,
@@ -83,6 +84,49 @@ impl<'r> Registry<'r> {
             let procedure = entry.procedure(authenticator);
             self.database.engine().register_procedure(procedure);
         }
+    }
+
+    /// Declares that the feature owns a kind of record in `system`.
+    ///
+    /// # Errors
+    /// Another feature has a record with the same label.
+    pub fn record<T: SystemRecord>(&mut self) -> io::Result<()> {
+        match self.host.labels.insert(T::LABEL) {
+            true => Ok(()),
+            false => Err(io::Error::other(format!(
+                "two features own the records `{}`",
+                T::LABEL
+            ))),
+        }
+    }
+
+    /// Adds a function that is asked before the graph of a group is dropped or switched. It names what stands against that.
+    pub fn objection(
+        &self,
+        objection: impl Fn(&Records<'_>, u64, GraphChange) -> Result<Option<String>, QueryError>
+        + Send
+        + Sync
+        + 'static,
+    ) {
+        self.database.object_by(Arc::new(objection));
+    }
+
+    /// Adds a kind of job that runs on one member. Any member then lists and cancels its jobs, and gives their manifests.
+    #[must_use]
+    pub fn job_kind(&self, name: &'static str) -> JobKind {
+        self.database.job_kind(name)
+    }
+
+    /// Adds a kind of job whose state is stored, and is reported with [`Database::record_job`]. `cancel` ends such a job.
+    pub fn durable_job_kind(
+        &self,
+        name: &'static str,
+        cancel: impl Fn(&Database, &JobStep, CommitInfo) -> Result<(), QueryError>
+        + Send
+        + Sync
+        + 'static,
+    ) {
+        self.database.durable_job_kind(name, Arc::new(cancel));
     }
 
     /// Starts a background task, which runs until the server stops. A database that is not served runs no tasks of features.

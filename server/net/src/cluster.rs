@@ -35,6 +35,7 @@ mod delegation;
 pub(crate) mod forwarding;
 mod guards;
 mod leaders;
+mod moves;
 mod orders;
 mod outcomes;
 mod states;
@@ -141,20 +142,26 @@ struct Status {
     /// The latest versions of its copies of the graphs, by name.
     graphs: BTreeMap<String, u64>,
     /// Those of its copies that follow their logs no more.
-    #[serde(default)]
     stopped: BTreeSet<String>,
     /// Whether it leads.
     leads: bool,
-    /// The graphs that it leads. Older programs do not say, as they know none that is not on all members.
-    #[serde(default)]
-    led: Option<BTreeSet<String>>,
-    /// The groups that it leads by delegation. Older programs do not say, and forward the calls of gRPC to the leader of `system`.
-    #[serde(default)]
-    delegated: Option<BTreeSet<u64>>,
-    /// Whether it would lead graphs by delegation. Older programs do not.
-    #[serde(default)]
+    /// The graphs that it leads.
+    led: BTreeSet<String>,
+    /// The groups that it leads by delegation.
+    delegated: BTreeSet<u64>,
+    /// Whether it would lead graphs by delegation.
     accepts_delegations: bool,
-    /// Whether it waits for the leases of the others whenever it changes rights. Older programs do so only for policies.
+    /// The voters of its graphs that do not have those of `system`.
+    voters: BTreeMap<String, BTreeSet<u64>>,
+    /// Its members.
+    members: Vec<u64>,
+    /// Which [entries](retrograph_graph::entry::LEVEL) it allows.
+    level: u32,
+    /// In an answer, its [stamp](Stamp) for the member that asked: with how many syncs it began, its run and syncs, and those
+    /// that it has heard of.
+    stamp: Option<[u64; 5]>,
+    // Release 0f86f95a does not send the remaining fields.
+    /// Whether it waits for the leases of the others whenever it changes rights, and not only for policies.
     #[serde(default)]
     awaits_leases: bool,
     /// Whether it cannot follow `system`.
@@ -166,18 +173,6 @@ struct Status {
     /// The imports that it runs, by their ids, and whether each is cancelled.
     #[serde(default)]
     imports: BTreeMap<String, bool>,
-    /// The voters of its graphs that do not have those of `system`. Older programs do not say.
-    #[serde(default)]
-    voters: BTreeMap<String, BTreeSet<u64>>,
-    /// Its members.
-    members: Vec<u64>,
-    /// Which [entries](retrograph_graph::entry::LEVEL) it allows; programs before this was told can apply the least.
-    #[serde(default)]
-    level: u32,
-    /// Its [stamp](Stamp) for the member that asked: with how many syncs it began, its run and syncs, and those that it
-    /// has heard of. Older programs have none.
-    #[serde(default)]
-    stamp: Option<[u64; 5]>,
 }
 
 /// What was heard of another member.
@@ -202,6 +197,10 @@ pub struct Cluster {
     pub(crate) host: OnceLock<Weak<Host>>,
     /// Compares the copies of the members.
     comparison: OnceLock<Task>,
+    /// Records how far the moves of graphs have come.
+    moves: OnceLock<Task>,
+    /// Held while a move is ordered and recorded.
+    ordering_move: Mutex<()>,
     heard: Mutex<BTreeMap<MemberId, Heard>>,
     /// Those that did not answer the last time, whether or not they ever have.
     silent: Mutex<BTreeSet<MemberId>>,
@@ -242,6 +241,8 @@ impl Cluster {
             grpc: OnceLock::new(),
             host: OnceLock::new(),
             comparison: OnceLock::new(),
+            moves: OnceLock::new(),
+            ordering_move: Mutex::default(),
             heard: Mutex::default(),
             silent: Mutex::default(),
             leaderships: outcomes::Leaderships::default(),
@@ -268,6 +269,11 @@ impl Cluster {
                 let cluster = forwarding.upgrade().ok_or("this member is stopping")?;
                 cluster.forward_statements(graph, message)
             });
+        let importing = Weak::clone(&cluster.this);
+        cluster.database.ask_for_imports_by(move || {
+            let cluster = importing.upgrade().ok_or("this member is stopping")?;
+            cluster.imports_elsewhere()
+        });
         let hearing = Weak::clone(&cluster.this);
         cluster.database.ask_levels_by(move |level| {
             let cluster = hearing.upgrade();
@@ -320,6 +326,12 @@ impl Cluster {
             Ok(task) => drop(cluster.comparison.set(task)),
             Err(error) => {
                 warn!(%error, "the copies of the members will not be compared, as there is no thread for it")
+            }
+        }
+        match moves::start(&cluster) {
+            Ok(task) => drop(cluster.moves.set(task)),
+            Err(error) => {
+                warn!(%error, "the ends of graph moves will not be recorded, as there is no thread for it")
             }
         }
         let listed = Weak::clone(&cluster.this);
@@ -387,11 +399,7 @@ impl Cluster {
             awaits_leases: true,
             is_out_of_touch: self.database.is_out_of_touch(),
             silent,
-            imports: self
-                .grpc
-                .get()
-                .map(|(service, _)| service.running_imports())
-                .unwrap_or_default(),
+            imports: self.database.running_imports(),
             voters: voters
                 .into_iter()
                 .map(|(name, ids)| (name.to_string(), ids.iter().map(|id| id.0).collect()))
@@ -409,14 +417,13 @@ impl Cluster {
                 .map(ToString::to_string)
                 .collect(),
             leads: self.leading_member() == Some(self.member),
-            led: Some(led.map(|(name, _)| name.to_string()).collect()),
-            delegated: Some(
-                self.database
-                    .delegated_graphs()
-                    .iter()
-                    .map(|group| group.0)
-                    .collect(),
-            ),
+            led: led.map(|(name, _)| name.to_string()).collect(),
+            delegated: self
+                .database
+                .delegated_graphs()
+                .iter()
+                .map(|group| group.0)
+                .collect(),
             accepts_delegations: self.accepts_delegations(),
             members: members.iter().map(|member| member.id.0).collect(),
             level: self.database.level(),

@@ -90,6 +90,7 @@ pub fn of_database(error: &DatabaseError) -> Failure {
         | DatabaseError::TooShort
         | DatabaseError::CutsValidTime { .. }
         | DatabaseError::IsAlias { .. }
+        | DatabaseError::Objected { .. }
         | DatabaseError::HasAliases { .. } => ErrorCode::ArgumentError,
         DatabaseError::Residency(_) => ErrorCode::Forbidden,
         DatabaseError::Unopened { .. } => ErrorCode::CommitOutcomeUnknown,

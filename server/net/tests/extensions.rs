@@ -7,10 +7,15 @@ use std::time::Duration;
 use retrograph_engine::Needs;
 use retrograph_engine::types::Type;
 use retrograph_extension::{Extension, Kind, Registry, Schedule, Signature, UnderPolicy};
+use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
+use retrograph_testing::wait::until;
 
 use crate::fixture::user::{PASSWORD, User};
 use crate::fixture::{Fixture, ask_users, assert_tells, scrape};
+
+#[path = "../../../examples/extension/census.rs"]
+mod census;
 
 /// Tells of each round of its task whether that is the last one.
 struct Probe(Sender<bool>);
@@ -79,4 +84,62 @@ fn the_host_checks_rights_and_policies_tells_metrics_and_stops_tasks() {
     drop((root, ana));
     drop(fixture);
     assert_eq!(Vec::from_iter(rounds), [true]);
+}
+
+fn with_census() -> Fixture {
+    Fixture::with_database(|database, options| {
+        ask_users(
+            database,
+            options,
+            PASSWORD,
+            &[("root", "admin"), ("ana", "reader")],
+        );
+        options.http.metrics = Some("127.0.0.1:0".parse().unwrap());
+        options.extensions = vec![Arc::new(census::Feature)];
+    })
+}
+
+#[test]
+fn the_example_has_a_procedure_a_record_a_job_and_a_metric() {
+    let fixture = with_census();
+    let [mut root, mut ana] = ["root", "ana"].map(|name| User::of(&fixture, name));
+    root.does(&["CREATE (), ()", "CREATE ()"]);
+    assert_eq!(root.sees("CALL census.take('g')"), "3");
+    root.does(&["CREATE ()"]);
+    assert_eq!(root.sees("CALL census.take('g')"), "4");
+
+    let records = fixture.database.records().unwrap();
+    let stored = records
+        .run("MATCH (c:Census) RETURN properties(c)", [])
+        .unwrap();
+    assert_eq!(
+        Vec::from_iter(stored.iter().map(|it| it.count("changes"))),
+        [4]
+    );
+    root.is_refused("DROP DATABASE g", "graph `g` has a census");
+
+    let jobs = "SHOW JOBS YIELD kind, graph, user, state, percent \
+                WHERE [kind, graph, user, state, percent] = ['census', 'g', 'root', 'complete', 100.0] RETURN count(*)";
+    until("both jobs are complete", || root.sees(jobs) == "2");
+    assert_eq!(ana.sees(jobs), "0");
+    assert_tells(&scrape(fixture.http[0]), "retrograph_censuses_total 2");
+}
+
+#[test]
+fn a_record_that_lacks_a_field_or_has_another_type_in_it_is_an_error() {
+    for damage in ["REMOVE c.changes", "SET c.changes = 'many'"] {
+        let fixture = with_census();
+        let mut root = User::of(&fixture, "root");
+        root.does(&["CALL census.take('g')"]);
+        let text = format!("MATCH (c:Census) {damage}");
+        let damaged = fixture
+            .database
+            .change_records(&CommitInfo::default(), |records| records.run(&text, []));
+        damaged.unwrap();
+        let error = fixture.database.drop_graph("g").unwrap_err();
+        assert!(
+            retrograph_errors::chain(&error)
+                .contains("`Census` of the graph `system` has no valid `changes`")
+        );
+    }
 }

@@ -17,7 +17,7 @@ const READING: &[&str] = &[
     "psi.checklist", "psi.offers", "psi.receipt", "psi.runs",
     "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
     "graph.blame", "graph.blameCandidates", "graph.changes", "graph.commitReceipt", "graph.commits",
-    "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
+    "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "job.list", "job.manifest", "graph.manifest",
     "graph.proveProperty", "graph.proveRow", "graph.receipt", "graph.receiptKey", "graph.receiptKeyNotes", "graph.receiptPolicies",
     "graph.receiptToken", "graph.receipts", "graph.recordStep", "graph.replay", "graph.residency", "graph.retention", "graph.retentionCuts",
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",

@@ -496,7 +496,7 @@ pub struct StepProfile {
     /// The most memory that it held.
     #[prost(uint64, tag = "3")]
     pub memory_bytes: u64,
-    /// How often it found a cached page.
+    /// How often it found a page of a read image.
     #[prost(uint64, tag = "4")]
     pub page_hits: u64,
     /// How often it read a row of the store.
@@ -3339,6 +3339,9 @@ pub struct Job {
     /// Why it cannot go on; empty if it can.
     #[prost(string, tag = "11")]
     pub trouble: ::prost::alloc::string::String,
+    /// For work of the server: the member that runs it. Work that outlasts a restart has none.
+    #[prost(uint64, optional, tag = "12")]
+    pub member: ::core::option::Option<u64>,
 }
 /// Asks for jobs.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3396,6 +3399,10 @@ pub struct FollowJobRequest {
     /// Its name. That of an index that is built already is taken, too.
     #[prost(string, tag = "1")]
     pub job_id: ::prost::alloc::string::String,
+    /// Whether each step is followed by its proof at once, so that the job can be checked while it runs. A tree head then comes
+    /// before the steps whose proofs lead to it, and nothing comes after the proof of the last step.
+    #[prost(bool, tag = "2")]
+    pub prove_each_step: bool,
 }
 /// A part of a manifest.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3412,7 +3419,7 @@ pub mod follow_job_response {
         /// The next step.
         #[prost(message, tag = "1")]
         Step(super::ManifestStep),
-        /// The signed tree head that the proofs lead to; it follows the last step.
+        /// The signed tree head that the following proofs lead to.
         #[prost(string, tag = "2")]
         TreeHead(::prost::alloc::string::String),
         /// The proof of a step; they come in the order of the steps.
@@ -3423,7 +3430,7 @@ pub mod follow_job_response {
 /// A step of a job.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ManifestStep {
-    /// Which leaf of the ledger of the graph it is.
+    /// Which leaf it is of the ledger of the graph or, for work of the server, of `system`.
     #[prost(uint64, tag = "1")]
     pub leaf: u64,
     /// The data of that leaf: the header of a commit for an import, else JSON.
@@ -3455,6 +3462,10 @@ pub enum JobKind {
     Query = 5,
     /// A check of all that a graph stores.
     Verification = 6,
+    /// A run of an adapter.
+    Adapter = 7,
+    /// Work of the server, such as a backup. The id begins with the name of its kind.
+    Server = 8,
 }
 impl JobKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3470,6 +3481,8 @@ impl JobKind {
             Self::Export => "JOB_KIND_EXPORT",
             Self::Query => "JOB_KIND_QUERY",
             Self::Verification => "JOB_KIND_VERIFICATION",
+            Self::Adapter => "JOB_KIND_ADAPTER",
+            Self::Server => "JOB_KIND_SERVER",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3482,6 +3495,8 @@ impl JobKind {
             "JOB_KIND_EXPORT" => Some(Self::Export),
             "JOB_KIND_QUERY" => Some(Self::Query),
             "JOB_KIND_VERIFICATION" => Some(Self::Verification),
+            "JOB_KIND_ADAPTER" => Some(Self::Adapter),
+            "JOB_KIND_SERVER" => Some(Self::Server),
             _ => None,
         }
     }

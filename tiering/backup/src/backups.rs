@@ -19,7 +19,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_objects::{Credentials, Objects};
 use retrograph_server::{
     BackupJob, BackupRequest, BackupStatistics, Database, DatabaseError, GraphInfo, HoldInfo,
-    Repositories, RepositoryError, RestoreRequest,
+    JobKind, JobStart, Repositories, RepositoryError, RestoreRequest,
 };
 use tempfile::TempDir;
 use tracing::{info, warn};
@@ -110,9 +110,25 @@ pub struct Backups {
     pub(crate) status: OnceLock<Arc<Status>>,
     pub(crate) successes: Successes,
     jobs: Mutex<VecDeque<Listed>>,
-    /// A member runs one backup and one restore at a time. Others wait.
-    backing_up: Mutex<()>,
-    restoring: Mutex<()>,
+    backing_up: Queue,
+    restoring: Queue,
+}
+
+/// The jobs of one kind. A member runs one backup and one restore at a time, and the others wait.
+struct Queue {
+    name: &'static str,
+    kind: JobKind,
+    turn: Mutex<()>,
+}
+
+impl Queue {
+    fn new(database: &Database, name: &'static str) -> Self {
+        Self {
+            name,
+            kind: database.job_kind(name),
+            turn: Mutex::default(),
+        }
+    }
 }
 
 impl Backups {
@@ -133,14 +149,14 @@ impl Backups {
             Self {
                 this: Weak::clone(this),
                 successes: Successes::of(&database),
+                backing_up: Queue::new(&database, "backup"),
+                restoring: Queue::new(&database, "restore"),
                 database,
                 options,
                 members,
                 uploads: Mutex::default(),
                 status: OnceLock::new(),
                 jobs: Mutex::default(),
-                backing_up: Mutex::default(),
-                restoring: Mutex::default(),
             }
         })
     }
@@ -212,23 +228,30 @@ impl Backups {
     /// Runs work as a listed job, once no other job of its kind runs. The work returns its result and a summary.
     fn run<T>(
         &self,
-        kind: &'static str,
-        turn: &Mutex<()>,
+        queue: &Queue,
         url: &str,
-        cancel: &CancelToken,
+        start: JobStart<'_>,
         work: impl FnOnce(&Job) -> Result<(T, String)>,
     ) -> Result<T> {
-        let job = Arc::new(self.new_job(cancel.clone()));
-        let shown = begun(kind, url);
+        let (kind, shown) = (queue.name, begun(queue.name, url));
+        let registered = queue.kind.begin(JobStart {
+            subject: &shown.url,
+            // The token of a scheduled backup is that of the whole service.
+            cancel: CancelToken::within([start.cancel]),
+            ..start
+        });
+        let job = self.new_job(registered.cancel_token().clone());
+        let job = Arc::new(job.counted_by(registered.counter().clone()));
         self.jobs.lock().push_back(Listed {
             job: Arc::clone(&job),
             shown,
         });
-        let result = await_turn(turn, &job).and_then(|_turn| work(&job));
+        let result = await_turn(&queue.turn, &job).and_then(|_turn| work(&job));
         let outcome = result
             .as_ref()
             .map(|(_, summary)| summary.clone())
             .map_err(|error| chain(error));
+        registered.end(outcome.as_ref());
         match &outcome {
             Ok(summary) => info!(summary, "a {kind} has ended"),
             Err(cause) => warn!(cause, "a {kind} has failed"),
@@ -267,9 +290,15 @@ impl Backups {
         url: &str,
         groups: Option<&HashSet<u64>>,
         is_partial: bool,
+        actor: Option<&str>,
         cancel: &CancelToken,
     ) -> Result<Backup> {
-        self.run("backup", &self.backing_up, url, cancel, |job| {
+        let start = JobStart {
+            actor,
+            cancel: cancel.clone(),
+            ..JobStart::default()
+        };
+        self.run(&self.backing_up, url, start, |job| {
             let (repository, new_key) = self.open_with_new_key(url)?;
             repository.record_holds(&self.holds()?)?;
             let backup = self.create(&repository, groups, is_partial, job)?;
@@ -370,6 +399,7 @@ impl Repositories for Backups {
             &request.url,
             self.chosen(request)?.as_ref(),
             request.is_partial,
+            request.actor.as_deref(),
             cancel,
         )?;
         let mut graphs = backup.snapshots;
@@ -390,23 +420,28 @@ impl Repositories for Backups {
         self.database.check_new_name(&request.into)?;
         self.database.check_restorable_here(&request.graph)?;
         self.archive_for(request)?;
-        Ok(
-            self.run("restore", &self.restoring, &request.url, cancel, |job| {
-                let access = &self.options.access;
-                let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
-                let repository = Repository::open(&request.url, &access.credentials()?, key)?;
-                let restored = repository.restore_graph(&self.database, request, by, job)?;
-                Ok((
-                    (),
-                    format!(
-                        "graph {} is restored as of version {} and {}",
-                        request.into,
-                        restored.version,
-                        name::shown(restored.through.0)
-                    ),
-                ))
-            })?,
-        )
+        let actor = Arc::clone(&by.actor);
+        let start = JobStart {
+            graph: Some(&request.into),
+            actor: Some(&actor),
+            cancel: cancel.clone(),
+            ..JobStart::default()
+        };
+        Ok(self.run(&self.restoring, &request.url, start, |job| {
+            let access = &self.options.access;
+            let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
+            let repository = Repository::open(&request.url, &access.credentials()?, key)?;
+            let restored = repository.restore_graph(&self.database, request, by, job)?;
+            Ok((
+                (),
+                format!(
+                    "graph {} is restored as of version {} and {}",
+                    request.into,
+                    restored.version,
+                    name::shown(restored.through.0)
+                ),
+            ))
+        })?)
     }
 
     fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError> {

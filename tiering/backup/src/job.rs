@@ -1,12 +1,13 @@
 //! The progress, the pace and the threads of long work.
 
 use std::num::NonZeroU64;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use retrograph_engine::CancelToken;
+use retrograph_server::JobCounter;
 
 use crate::error::{BackupError, Result};
 
@@ -22,8 +23,7 @@ pub struct Job {
     bytes_per_second: Option<NonZeroU64>,
     /// When the transfers so far would have ended at that rate.
     busy_until: Mutex<Option<Instant>>,
-    done: AtomicU64,
-    total: AtomicU64,
+    counter: JobCounter,
 }
 
 impl Job {
@@ -37,13 +37,15 @@ impl Job {
         }
     }
 
+    /// Has the job count its progress where the registry of jobs reads it.
+    pub(crate) fn counted_by(self, counter: JobCounter) -> Self {
+        Self { counter, ..self }
+    }
+
     /// The bytes of files that it has handled, and those that it knows of so far.
     #[must_use]
     pub fn progress(&self) -> (u64, u64) {
-        (
-            self.done.load(Ordering::Relaxed),
-            self.total.load(Ordering::Relaxed),
-        )
+        self.counter.get()
     }
 
     pub(crate) fn cancel(&self) {
@@ -51,11 +53,11 @@ impl Job {
     }
 
     pub(crate) fn expect(&self, bytes: u64) {
-        self.total.fetch_add(bytes, Ordering::Relaxed);
+        self.counter.expect(bytes);
     }
 
     pub(crate) fn advance(&self, bytes: u64) {
-        self.done.fetch_add(bytes, Ordering::Relaxed);
+        self.counter.advance(bytes);
     }
 
     pub(crate) fn check(&self) -> Result<()> {

@@ -188,7 +188,7 @@ impl Backups {
                 .is_some_and(|snapshot| snapshot.index >= run.since)
         };
         if !status.run_of(group).is_some_and(has_base) {
-            self.run_backup(url, Some(&[group].into()), false, &CancelToken::new())?;
+            self.run_backup(url, Some(&[group].into()), false, None, &CancelToken::new())?;
         }
         Ok(())
     }

@@ -379,12 +379,13 @@ impl Scheduler {
             Some(Due::Groups(groups)) => {
                 drop(
                     self.backups
-                        .run_backup(&schedule.url, Some(&groups), false, cancel)?,
+                        .run_backup(&schedule.url, Some(&groups), false, None, cancel)?,
                 )
             }
             Some(Due::Everything) => {
                 // One graph without a member must not leave the others without a backup. The age of the last complete one shows it.
-                self.backups.run_backup(&schedule.url, None, true, cancel)?;
+                self.backups
+                    .run_backup(&schedule.url, None, true, None, cancel)?;
                 if let Some(keep) = schedule.keep {
                     repository.record_holds(&self.backups.holds()?)?;
                     let pruned = repository.prune(keep, PRUNE_GRACE, false)?;

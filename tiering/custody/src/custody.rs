@@ -8,6 +8,7 @@ use retrograph_extension::{Extension, Members, Registry};
 use retrograph_graph::CommitInfo;
 use retrograph_objects::Objects;
 use retrograph_server::Database;
+use retrograph_server::{Field, GraphChange};
 
 use crate::procedure::refused;
 use crate::{erasure, escrow, holds, keyring, texts, upkeep};
@@ -61,6 +62,18 @@ impl Custody {
         }
         registry.procedures_for_users([holds::release_entry(&custody)]);
         registry.procedures_for_users(escrow::entries());
+        // The database itself refuses to drop or prune a graph that is under a hold.
+        registry.objection(|records, group, change| {
+            let text = "MATCH (h:Hold {group: $group, state: 'active'}) RETURN h {.id} LIMIT 1";
+            let is_held = change == GraphChange::Switch
+                && !records.run(text, [("group", group.to_value())])?.is_empty();
+            Ok(is_held.then(|| "a legal hold".to_owned()))
+        });
+        let cancelling = Arc::clone(&custody);
+        registry.durable_job_kind(erasure::job::KIND, move |database, job, by| {
+            let _changing = cancelling.changing.lock();
+            erasure::job::cancel(database, job, by)
+        });
         let answering = Arc::clone(&custody);
         registry.answer(keyring::TOPIC, move |member, question| {
             keyring::answer(&answering, member, question)
@@ -93,7 +106,12 @@ impl Custody {
                 false => Ok(()),
             })
         };
-        changed.and(keyring::maintain(self, &database))
+        let settled = keyring::maintain(self, &database);
+        let _changing = self.changing.lock();
+        let recorded = database
+            .leads()
+            .then(|| erasure::job::record_all(&database));
+        changed.and(settled).and(recorded.unwrap_or(Ok(())))
     }
 }
 

@@ -38,7 +38,7 @@ pub enum JobAction {
         #[command(flatten)]
         server: ServerArguments,
     },
-    /// Follow a job to its end, and print its manifest
+    /// Print the manifest of a job while the job runs, until it ends
     #[command(
         after_help = "Example: retrograph job manifest import:harbor:people > people.manifest"
     )]

@@ -49,6 +49,9 @@ pub struct VerifyArguments {
     /// With --manifest: the file that the export or query is to have written
     #[arg(long, value_name = "FILE", requires = "manifest")]
     pub file: Option<PathBuf>,
+    /// With --manifest: accept a job that has not ended, and check its steps so far
+    #[arg(long, requires = "manifest")]
+    pub unfinished: bool,
     /// Check the proof of a property, as `retrograph disclose` wrote it
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "manifest", "head"])]
     pub property: Option<PathBuf>,

@@ -32,13 +32,9 @@ pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
             ..
         } => QueryArguments {
             text: Some(format!(
-                "CALL graph.issueReceipts({}, {share:?}, {required}{})",
+                "CALL graph.issueReceipts({}, {share:?}, {required}, [{}])",
                 literal(&graph),
-                // Older servers know no roles.
-                match roles.iter().map(|role| literal(role)).collect::<Vec<_>>() {
-                    roles if roles.is_empty() => String::new(),
-                    roles => format!(", [{}]", roles.join(", ")),
-                }
+                Vec::from_iter(roles.iter().map(|role| literal(role))).join(", ")
             )),
             graph: Some(graph),
             ..QueryArguments::default()

@@ -127,13 +127,9 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
 
 /// Removes a member, and tells of the graphs that it leaves without a majority for good.
 fn remove(place: &Place, member: u64, is_forced: bool) -> Result<(), Failure> {
-    // Older servers know no second argument, and no such column.
     ask(
         place,
-        format!(
-            "CALL cluster.remove({member}{})",
-            if is_forced { ", true" } else { "" }
-        ),
+        format!("CALL cluster.remove({member}, {is_forced})"),
         None,
     )?;
     let Place::There(server) = place else {

@@ -1,5 +1,6 @@
 //! `retrograph job`: the long work of a server.
 
+use std::io::Write as _;
 use std::time::Duration;
 
 use retrograph_client::{Error, Job, JobState, ManifestPart};
@@ -7,12 +8,13 @@ use retrograph_engine::Output;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use serde_json::Value as Json;
 
 use super::receipt::rows;
 use super::{manifest, query};
-use crate::args::{JobAction, QueryArguments};
+use crate::args::{JobAction, ManifestForm, QueryArguments};
 use crate::failure::{Failure, Kind};
-use crate::manifest::Manifest;
+use crate::manifest::{Manifest, signed_head};
 use crate::moment::format_instant;
 use crate::output::{Format, Printer};
 use crate::progress::Progress;
@@ -36,9 +38,7 @@ pub fn run(place: &Place, action: &JobAction) -> Result<(), Failure> {
             print(&[connection.wait(connection.client().job(id))?], *output)
         }
         JobAction::Watch { id, .. } => watch(&connect(place)?, id),
-        JobAction::Manifest { id, form, .. } => {
-            manifest::print(&follow(&connect(place)?, id)?, *form)
-        }
+        JobAction::Manifest { id, form, .. } => follow(&connect(place)?, id, *form),
         JobAction::Verify { graph, job, .. } => verify(place, graph, job),
         JobAction::Cancel { id, .. } => {
             let connection = connect(place)?;
@@ -87,30 +87,43 @@ fn verify(place: &Place, graph: &str, job: &str) -> Result<(), Failure> {
     ended.map(|found| terminal::remark(&found))
 }
 
-/// The manifest of a job, from nothing but its stream.
-fn follow(connection: &Connection, id: &str) -> Result<Manifest, Failure> {
-    let mut progress = Progress::without_end(id);
-    let (mut steps, mut head, mut proofs) = (Vec::new(), String::new(), Vec::new());
-    let followed = connection.wait(async {
-        let mut job = connection.client().follow_job(id).await?;
-        while let Some(part) = job.next().await? {
-            match part {
-                ManifestPart::Step { leaf, entry } => steps.push((leaf, entry)),
-                ManifestPart::TreeHead(signed) => head = signed,
-                ManifestPart::Proof(hashes) => proofs.push(hashes),
-                _ => {}
-            }
-            progress.set(0, 0, || terminal::count(steps.len() as u64, "step"));
+/// Prints the manifest of a job. Its lines are printed as the job takes its steps, and the other forms at the end.
+fn follow(connection: &Connection, id: &str, form: ManifestForm) -> Result<(), Failure> {
+    let cut_short = || Failure::new(format!("the manifest of {id} is cut short"));
+    let print_at_once = |line: Json| {
+        let mut out = terminal::results();
+        match form {
+            ManifestForm::Lines => writeln!(out, "{line}").and_then(|()| out.flush()),
+            _ => Ok(()),
         }
-        Ok::<_, Error>(())
-    });
-    progress.finish();
-    followed?;
-    if steps.len() != proofs.len() {
-        return Err(Failure::new(format!("the manifest of {id} is cut short")));
-    }
+    };
     let graph = id.split(':').nth(1).unwrap_or_default();
-    Manifest::new(graph, &head, steps.into_iter().zip(proofs))
+    let mut stream = connection.wait(connection.client().follow_job_with_proofs(id))?;
+    let (mut head, mut step, mut manifest) = (None, None, None::<Manifest>);
+    while let Some(part) = connection.wait(stream.next())? {
+        match part {
+            ManifestPart::TreeHead(signed) => head = Some(signed_head(&signed)?),
+            ManifestPart::Step { leaf, entry } => step = Some((leaf, entry)),
+            ManifestPart::Proof(hashes) => {
+                let (head, step) = head.as_ref().zip(step.take()).ok_or_else(cut_short)?;
+                let grown = match &mut manifest {
+                    Some(manifest) => manifest.push(head, (step, hashes)).map(|()| manifest)?,
+                    None => {
+                        let begun = manifest.insert(Manifest::new(graph, head, (step, hashes))?);
+                        print_at_once(begun.first_line())?;
+                        begun
+                    }
+                };
+                print_at_once(grown.latest_step_line())?;
+            }
+            _ => {}
+        }
+    }
+    let manifest = manifest.filter(|_| step.is_none()).ok_or_else(cut_short)?;
+    match form {
+        ManifestForm::Lines => Ok(print_at_once(manifest.last_line())?),
+        _ => manifest::print(&manifest, form),
+    }
 }
 
 fn watch(connection: &Connection, id: &str) -> Result<(), Failure> {
@@ -148,7 +161,7 @@ fn print(jobs: &[Job], format: Format) -> Result<(), Failure> {
     let mut out = terminal::results();
     let mut printer = Printer::new(format, &mut out, terminal::width());
     printer.head(&[
-        "id", "state", "subject", "user", "started", "percent", "steps", "trouble",
+        "id", "state", "subject", "user", "started", "percent", "steps", "trouble", "member",
     ]);
     let text = |text: Option<&str>| text.map_or(Value::Null, Value::string);
     for job in jobs {
@@ -175,6 +188,8 @@ fn print(jobs: &[Job], format: Format) -> Result<(), Failure> {
             job.steps
                 .map_or(Value::Null, |steps| Value::Int(steps.cast_signed())),
             text(job.trouble.as_deref()),
+            job.member
+                .map_or(Value::Null, |id| Value::Int(id.cast_signed())),
         ];
         printer.print(&row.map(Output::Value));
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_server::{JobKind, JobState, JobStep};
+use retrograph_server::{JobState, JobStep};
 use sha2::{Digest, Sha256};
 
 use super::receipt::rows;
@@ -27,7 +27,7 @@ const STEP_TIME: Duration = Duration::from_secs(10);
 /// What a job is to write.
 #[derive(Clone, Copy)]
 pub struct Order<'a> {
-    pub kind: JobKind,
+    pub kind: &'static str,
     pub name: &'a str,
     /// What it writes; a job goes on with the same only.
     pub subject: &'a str,
@@ -69,7 +69,7 @@ impl JobFile {
     pub fn open(mut session: Box<dyn Conversation>, order: Order<'_>) -> Result<Self, Failure> {
         let given = [
             ("job", order.name),
-            ("kind", order.kind.name()),
+            ("kind", order.kind),
             ("subject", order.subject),
         ];
         let given = given.map(|(name, text)| (name.to_owned(), text.into()));

@@ -8,7 +8,7 @@ use super::query;
 use super::receipt::rows;
 use crate::args::{ManifestArguments, ManifestForm, QueryArguments};
 use crate::failure::Failure;
-use crate::manifest::{Manifest, document, events};
+use crate::manifest::{Manifest, document, events, signed_head};
 use crate::remote::Place;
 use crate::terminal;
 
@@ -33,13 +33,16 @@ pub fn manifest(place: &Place, arguments: &ManifestArguments) -> Result<(), Fail
         head = signed;
     }
     let (graph, job) = (&arguments.graph, &arguments.job);
-    if steps.is_empty() {
+    let mut steps = steps.into_iter();
+    let Some(first) = steps.next() else {
         return Err(Failure::new(format!(
-            "`{graph}` has no import `{job}`, and no other such job; `retrograph log` tells sources, `CALL graph.jobs()` the \
-             others"
+            "`{graph}` has no import `{job}`, and no other such job; `retrograph log` tells sources, `SHOW JOBS` the others"
         )));
-    }
-    print(&Manifest::new(graph, head, steps)?, arguments.form)
+    };
+    let head = signed_head(head)?;
+    let mut manifest = Manifest::new(graph, &head, first)?;
+    steps.try_for_each(|step| manifest.push(&head, step))?;
+    print(&manifest, arguments.form)
 }
 
 /// Prints a manifest in a form.

@@ -8,7 +8,7 @@ use std::path::Path;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
-use retrograph_server::JobKind;
+use retrograph_server::job_kinds;
 
 use super::job_file::{JobFile, Order};
 use super::query::Opener;
@@ -34,7 +34,7 @@ pub fn run(
     let parameters = Value::map(parameters.iter().map(|(name, of)| (&**name, of.clone())));
     let asked = format!("{format:?} {} {}", to_text(&parameters), statement.trim());
     let order = Order {
-        kind: JobKind::Query,
+        kind: job_kinds::QUERY,
         name,
         subject: &hash_of(asked.as_bytes())?,
         version: version_of(&*session)?,

@@ -47,8 +47,17 @@ pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
         if let Some(written) = &arguments.file {
             manifest.check_file(written)?;
         }
-        let head = manifest.head().head();
-        let today = of_ledger((head.origin(), &tree(head)), key, arguments)?;
+        let mut today = Vec::new();
+        for signed in manifest.heads() {
+            let head = signed.head();
+            today = of_ledger((head.origin(), &tree(head)), key, arguments)?;
+        }
+        if !manifest.is_finished() && !arguments.unfinished {
+            return Err(Failure::new(format!(
+                "{}; the steps so far hold, but later ones may be missing; --unfinished accepts that",
+                manifest.summary()
+            )));
+        }
         terminal::remark(&manifest.summary());
         for (what, value) in today {
             terminal::remark(&format!("{what}: {value}"));

@@ -36,7 +36,7 @@ pub fn events(manifest: &Manifest) -> Vec<Json> {
     sources.sort_unstable();
     sources.dedup();
     // The ledger does not know where a file lies, and files of one name are different ones in different runs.
-    let ledger = manifest.head.head().origin();
+    let ledger = manifest.head().head().origin();
     let name = |source| format!("job/{}/{}/{source}", manifest.job, first.leaf);
     let files = sources.iter();
     let files: Json = files

@@ -10,14 +10,17 @@
 //! `entry` is what the ledger holds of a step, for an import the header of a commit; everything else that a line says follows from it, so that a reader who
 //! trusts nobody needs no more. Each step says how much was done by then, so a *roll-up* has the first and the last alone, and
 //! `"rollup": true` in its first line.
+//!
+//! A manifest that is written while its job runs has several tree heads. A step whose proof leads to another head than that of
+//! the step before has that head in its line, as `"head"`.
 
+mod file;
 mod lineage;
 mod prov;
 mod step;
 
-use std::fs::File;
 use std::io::{self, Read};
-use std::path::Path;
+use std::sync::Arc;
 
 use retrograph_heads::SignedHead;
 use retrograph_ingest::json::hexadecimal;
@@ -33,16 +36,17 @@ use step::{Did, Step};
 pub use lineage::events;
 pub use prov::document;
 
-/// See the module.
+/// The steps of one job. There is at least one.
 pub struct Manifest {
     /// The job.
     job: String,
     /// What the graph is called; by its ledger, unless its server was asked.
     graph: String,
-    head: SignedHead,
     steps: Vec<Step>,
     /// Whether steps between the first and the last are left out.
     is_rolled_up: bool,
+    /// Whether it was read from lines that stop before the last one.
+    is_cut_off: bool,
 }
 
 /// The number and the data of the leaf of a step, and its proof.
@@ -64,58 +68,71 @@ pub fn hash_of(mut bytes: impl Read) -> io::Result<String> {
     }
 }
 
+fn no_manifest(reason: impl ToString) -> Failure {
+    Failure::new(format!(
+        "the server gives no manifest: {}",
+        reason.to_string()
+    ))
+}
+
+/// Reads a tree head that a server has sent.
+pub fn signed_head(text: &str) -> Result<Arc<SignedHead>, Failure> {
+    SignedHead::parse(text.as_bytes())
+        .map(Arc::new)
+        .map_err(no_manifest)
+}
+
 impl Manifest {
-    /// Makes one of what a server says of a job in a graph: a signed tree head, and steps that are proven by it.
-    pub fn new(
-        graph: &str,
-        head: &str,
-        proven: impl IntoIterator<Item = Proven>,
-    ) -> Result<Self, Failure> {
-        let failed = |reason: &str| Failure::new(format!("the server gives no manifest: {reason}"));
-        let mut steps = Vec::new();
-        for ((leaf, entry), proof) in proven {
-            let proof = proof.iter().map(|hash| Hash::try_from(&hash[..]).ok());
-            let proof = proof.collect::<Option<_>>();
-            let proof = proof.ok_or_else(|| failed("a proof is of no hashes"))?;
-            steps.push(Step::new(leaf, entry, proof).map_err(|reason| failed(&reason))?);
-        }
-        let first = steps.first().ok_or_else(|| failed("it has no step"))?;
-        let head = SignedHead::parse(head.as_bytes());
-        Ok(Self {
+    /// A manifest of a job in a graph, with the first step that a server has sent.
+    pub fn new(graph: &str, head: &Arc<SignedHead>, first: Proven) -> Result<Self, Failure> {
+        Ok(Self::starting_with(graph, step_of(head, first)?))
+    }
+
+    fn starting_with(graph: &str, first: Step) -> Self {
+        Self {
             job: first.job.clone(),
             graph: graph.to_owned(),
-            head: head.map_err(|error| failed(&error.to_string()))?,
-            steps,
+            steps: vec![first],
             is_rolled_up: false,
-        })
-    }
-
-    /// The same with its first and its last step alone.
-    pub fn rolled_up(&self) -> Self {
-        let last = self.steps.iter().skip(1).next_back();
-        Self {
-            job: self.job.clone(),
-            graph: self.graph.clone(),
-            head: self.head.clone(),
-            steps: self
-                .steps
-                .first()
-                .into_iter()
-                .chain(last)
-                .cloned()
-                .collect(),
-            is_rolled_up: true,
+            is_cut_off: false,
         }
     }
 
-    /// The signed tree head that its proofs lead to.
-    pub const fn head(&self) -> &SignedHead {
-        &self.head
+    /// Adds the next step that a server has sent.
+    pub fn push(&mut self, head: &Arc<SignedHead>, step: Proven) -> Result<(), Failure> {
+        self.steps.push(step_of(head, step)?);
+        Ok(())
+    }
+
+    /// The manifest with its first and its last step alone.
+    pub fn rolled_up(&self) -> Self {
+        let mut rollup = Self::starting_with(&self.graph, self.steps[0].clone());
+        rollup.steps.extend(self.steps[1..].last().cloned());
+        rollup.is_rolled_up = true;
+        rollup
+    }
+
+    /// The signed tree head that the proof of the last step leads to.
+    pub fn head(&self) -> &SignedHead {
+        &self.steps[self.steps.len() - 1].head
+    }
+
+    /// The signed tree heads that the proofs lead to, in their order.
+    pub fn heads(&self) -> impl Iterator<Item = &SignedHead> {
+        let runs = self
+            .steps
+            .chunk_by(|one, next| Arc::ptr_eq(&one.head, &next.head));
+        runs.map(|run| &*run[0].head)
+    }
+
+    /// Whether the job has ended, and the manifest is whole.
+    pub fn is_finished(&self) -> bool {
+        !self.is_cut_off && self.state() != "unfinished"
     }
 
     /// What the job does.
-    fn kind(&self) -> &'static str {
-        self.steps.first().map_or("import", Step::kind)
+    fn kind(&self) -> &str {
+        self.steps[0].kind()
     }
 
     /// The last step, unless it is an import.
@@ -143,14 +160,38 @@ impl Manifest {
 
     /// The lines of the manifest.
     pub fn lines(&self) -> Vec<Json> {
+        let steps = (0..self.steps.len()).map(|at| self.step_line(at));
+        let lines = std::iter::once(self.first_line()).chain(steps);
+        lines.chain([self.last_line()]).collect()
+    }
+
+    pub fn first_line(&self) -> Json {
         let mut first = json!({
             "job": self.job,
-            "head": self.head.to_string(),
+            "head": self.steps[0].head.to_string(),
         });
         if self.is_rolled_up {
             first["rollup"] = true.into();
         }
-        let end = match self.last() {
+        first
+    }
+
+    fn step_line(&self, at: usize) -> Json {
+        let (step, before) = (&self.steps[at], &self.steps[at.saturating_sub(1)]);
+        let mut line = step.line();
+        if !Arc::ptr_eq(&step.head, &before.head) {
+            line["head"] = step.head.to_string().into();
+        }
+        line
+    }
+
+    /// The line of the step that was added last.
+    pub fn latest_step_line(&self) -> Json {
+        self.step_line(self.steps.len() - 1)
+    }
+
+    pub fn last_line(&self) -> Json {
+        match self.last() {
             Some(last) => json!({
                 "steps": self.step_count(),
                 "done": last.done,
@@ -168,99 +209,88 @@ impl Manifest {
                     "state": self.state(),
                 })
             }
-        };
-        let steps = self.steps.iter().map(Step::line);
-        std::iter::once(first)
-            .chain(steps)
-            .chain(std::iter::once(end))
-            .collect()
+        }
     }
 
     /// Reads the lines of a manifest, and checks everything that they say: by the entries, these by their proofs, and
-    /// the tree head by one of the keys.
+    /// the tree heads by one of the keys. The lines may stop anywhere after the first step.
     ///
     /// # Errors
     /// What does not hold, by its line.
     pub fn check(text: &str, keys: &[VerifierKey]) -> Result<Self, Failure> {
-        let mut lines = Vec::new();
-        for (number, line) in (1..).zip(text.lines()) {
-            let read = serde_json::from_str::<Json>(line);
-            let read = read.map_err(|error| Failure::new(format!("line {number}: {error}")))?;
-            lines.push(read);
-        }
         let refused = |number: usize, reason: &str| {
-            let message = format!("line {number} of the manifest proves nothing: {reason}");
-            Failure::new(message)
+            Failure::new(format!(
+                "line {number} of the manifest proves nothing: {reason}"
+            ))
         };
-        let [first, steps @ .., _] = &lines[..] else {
+        let mut lines = Vec::new();
+        for (number, line) in (1..).zip(text.split_inclusive('\n')) {
+            match serde_json::from_str::<Json>(line) {
+                Ok(line) => lines.push(line),
+                // The line is still being written.
+                Err(error) if error.is_eof() && !line.ends_with('\n') => {}
+                Err(error) => return Err(Failure::new(format!("line {number}: {error}"))),
+            }
+        }
+        let end = lines.pop_if(|line| line.get("steps").is_some());
+        let [first, first_step, later @ ..] = &lines[..] else {
             return Err(refused(1, "lines are missing"));
         };
-        let text_of = |name: &str| first[name].as_str().unwrap_or_default().to_owned();
-        let head = SignedHead::parse(text_of("head").as_bytes());
-        let head = head.map_err(|error| refused(1, &error.to_string()))?;
-        head.verify(keys)
-            .map_err(|error| refused(1, &error.to_string()))?;
-        let mut manifest = Self {
-            job: text_of("job"),
-            graph: head.head().origin().to_owned(),
-            head,
-            steps: Vec::new(),
-            is_rolled_up: first["rollup"] == true,
-        };
-        for (number, line) in (2..).zip(steps) {
-            let refused = |reason: &str| refused(number, reason);
-            let entry = line["entry"].as_str().and_then(hexadecimal);
-            let entry = entry.ok_or_else(|| refused("it has no entry"))?;
-            let proof = line["proof"].as_array().map_or(&[][..], Vec::as_slice);
-            let proof = proof.iter().map(|hash| {
-                let bytes = hash.as_str().and_then(hexadecimal)?;
-                Hash::try_from(&bytes[..]).ok()
-            });
-            let proof: Option<Vec<Hash>> = proof.collect();
-            let proof = proof.ok_or_else(|| refused("its proof is of no hashes"))?;
-            let leaf = line["leaf"].as_u64();
-            let leaf = leaf.ok_or_else(|| refused("it has no leaf"))?;
-            let root = manifest.head.head();
-            verify_inclusion(&leaf_hash(&entry), leaf, root.size(), root.root(), &proof)
-                .map_err(|error| refused(&error.to_string()))?;
-            let step = Step::new(leaf, entry, proof).map_err(|reason| refused(&reason))?;
-            let is_alike = manifest
-                .steps
-                .first()
-                .is_none_or(|it| it.kind() == step.kind());
-            if step.job != manifest.job || !is_alike {
-                return Err(refused("it is of another job"));
-            }
-            let last = manifest.steps.last().map_or(0, |last| last.sequence);
-            let may_skip = manifest.is_rolled_up && last == 1 && step.sequence > last;
-            if step.sequence != last + 1 && !may_skip {
-                return Err(refused(&format!("step {} is missing", last + 1)));
-            }
-            if step.line() != *line {
-                return Err(refused("it says something else than its entry"));
-            }
-            manifest.steps.push(step);
+        let head = trusted_head(&first["head"], keys).map_err(|reason| refused(1, &reason))?;
+        let step = proven_step(&head, first_step).map_err(|reason| refused(2, &reason))?;
+        let mut manifest = Self::starting_with(head.head().origin(), step);
+        (manifest.is_rolled_up, manifest.is_cut_off) = (first["rollup"] == true, end.is_none());
+        if first["job"] != *manifest.job {
+            return Err(refused(2, "it is of another job"));
         }
-        if manifest.lines() != lines {
+        manifest
+            .check_latest_step(first_step)
+            .map_err(|reason| refused(2, &reason))?;
+        for (number, line) in (3..).zip(later) {
+            manifest
+                .add_line(line, keys)
+                .map_err(|reason| refused(number, &reason))?;
+        }
+        if manifest.first_line() != *first || end.is_some_and(|end| end != manifest.last_line()) {
             return Err(refused(
-                lines.len(),
+                lines.len() + 1,
                 "it says something else than the steps",
             ));
         }
         Ok(manifest)
     }
 
-    /// Checks that a file is what the job wrote.
-    pub fn check_file(&self, path: &Path) -> Result<(), Failure> {
-        let (job, shown) = (&self.job, path.display());
-        let last = self.last().filter(|_| self.state() == "complete");
-        let stated = last.and_then(|last| last.sha256.as_ref());
-        let stated =
-            stated.ok_or_else(|| Failure::new(format!("`{job}` has completed no file")))?;
-        let found = File::open(path).and_then(hash_of);
-        match found.map_err(|error| Failure::new(format!("cannot read {shown}: {error}")))? {
-            found if found == *stated => Ok(()),
-            _ => Err(Failure::new(format!("{shown} is not what `{job}` wrote"))),
+    fn add_line(&mut self, line: &Json, keys: &[VerifierKey]) -> Result<(), String> {
+        let before = Arc::clone(&self.steps[self.steps.len() - 1].head);
+        let head = line
+            .get("head")
+            .map(|head| trusted_head(head, keys))
+            .transpose()?;
+        let head = head.unwrap_or_else(|| Arc::clone(&before));
+        if head.head().origin() != before.head().origin() {
+            return Err("its tree head is of another ledger".to_owned());
+        }
+        self.steps.push(proven_step(&head, line)?);
+        self.check_latest_step(line)
+    }
+
+    /// Checks that the step that was added last follows the one before, and that its line tells the truth.
+    fn check_latest_step(&self, line: &Json) -> Result<(), String> {
+        let mut steps = self.steps.iter().rev();
+        let (Some(step), before) = (steps.next(), steps.next()) else {
+            return Ok(());
+        };
+        if step.job != self.job || step.kind() != self.kind() {
+            return Err("it is of another job".to_owned());
+        }
+        let last = before.map_or(0, |before| before.sequence);
+        let may_skip = self.is_rolled_up && last == 1 && step.sequence > last;
+        if step.sequence != last + 1 && !may_skip {
+            return Err(format!("step {} is missing", last + 1));
+        }
+        match self.latest_step_line() == *line {
+            true => Ok(()),
+            false => Err("it says something else than its entry".to_owned()),
         }
     }
 
@@ -278,15 +308,51 @@ impl Manifest {
             "the {} `{}` is {}: {} {steps}, {} in the ledger `{}` of {} leaves",
             self.kind(),
             self.job,
-            self.state(),
+            match self.is_cut_off {
+                true => "cut off before the last line of its manifest",
+                false => self.state(),
+            },
             self.step_count(),
             if self.is_rolled_up {
                 "the first and the last"
             } else {
                 "each"
             },
-            self.head.head().origin(),
-            self.head.head().size()
+            self.head().head().origin(),
+            self.head().head().size()
         )
     }
+}
+
+fn step_of(head: &Arc<SignedHead>, ((leaf, entry), proof): Proven) -> Result<Step, Failure> {
+    let proof = proof.iter().map(|hash| Hash::try_from(&hash[..]).ok());
+    let proof = proof.collect::<Option<_>>();
+    let proof = proof.ok_or_else(|| no_manifest("a proof is of no hashes"))?;
+    Step::new(Arc::clone(head), leaf, entry, proof).map_err(no_manifest)
+}
+
+/// A tree head that one of the keys has signed.
+fn trusted_head(text: &Json, keys: &[VerifierKey]) -> Result<Arc<SignedHead>, String> {
+    let head = SignedHead::parse(text.as_str().unwrap_or_default().as_bytes());
+    let head = head.map_err(|error| error.to_string())?;
+    head.verify(keys).map_err(|error| error.to_string())?;
+    Ok(Arc::new(head))
+}
+
+/// The step of a line, if its proof leads to the tree head.
+fn proven_step(head: &Arc<SignedHead>, line: &Json) -> Result<Step, String> {
+    let entry = line["entry"].as_str().and_then(hexadecimal);
+    let entry = entry.ok_or("it has no entry")?;
+    let proof = line["proof"].as_array().map_or(&[][..], Vec::as_slice);
+    let proof = proof.iter().map(|hash| {
+        let bytes = hash.as_str().and_then(hexadecimal)?;
+        Hash::try_from(&bytes[..]).ok()
+    });
+    let proof: Vec<Hash> = proof
+        .collect::<Option<_>>()
+        .ok_or("its proof is of no hashes")?;
+    let (leaf, tree) = (line["leaf"].as_u64().ok_or("it has no leaf")?, head.head());
+    verify_inclusion(&leaf_hash(&entry), leaf, tree.size(), tree.root(), &proof)
+        .map_err(|error| error.to_string())?;
+    Step::new(Arc::clone(head), leaf, entry, proof)
 }

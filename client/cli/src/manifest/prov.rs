@@ -49,7 +49,7 @@ impl Names {
 pub fn document(manifest: &Manifest) -> Json {
     // All but imports read the graph.
     let reads = manifest.last().is_some();
-    let ledger = format!("rg:{}", encoded(manifest.head.head().origin()));
+    let ledger = format!("rg:{}", encoded(manifest.head().head().origin()));
     let first_leaf = manifest.steps.first().map_or(0, |step| step.leaf);
     let activity = &*format!("{ledger}/job/{}/{first_leaf}", encoded(&manifest.job));
     let mut sources = Names::new(format!("{activity}/file"));

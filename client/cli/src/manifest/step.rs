@@ -1,7 +1,10 @@
 //! A step of a job, as its leaf in the ledger tells of it.
 
+use std::sync::Arc;
+
 use retrograph_graph::commit::CommitHeader;
 use retrograph_graph::ids::SystemTime;
+use retrograph_heads::SignedHead;
 use retrograph_ingest::Consumed;
 use retrograph_ledger::Hash;
 use retrograph_server::JobStep;
@@ -10,9 +13,11 @@ use serde_json::{Map, Value as Json, json};
 use super::hex;
 use crate::moment::format_instant;
 
-/// See the module.
+/// A step with its proof.
 #[derive(Clone)]
 pub struct Step {
+    /// The signed tree head that the proof leads to.
+    pub head: Arc<SignedHead>,
     pub leaf: u64,
     pub entry: Vec<u8>,
     proof: Vec<Hash>,
@@ -38,9 +43,15 @@ pub enum Did {
 }
 
 impl Step {
-    pub fn new(leaf: u64, entry: Vec<u8>, proof: Vec<Hash>) -> Result<Self, String> {
+    pub fn new(
+        head: Arc<SignedHead>,
+        leaf: u64,
+        entry: Vec<u8>,
+        proof: Vec<Hash>,
+    ) -> Result<Self, String> {
         if let Some(step) = JobStep::decode(&entry) {
             return Ok(Self {
+                head,
                 leaf,
                 entry,
                 proof,
@@ -55,6 +66,7 @@ impl Step {
         let mut header = CommitHeader::decode(&entry).map_err(|error| error.to_string())?;
         let job = header.job.take().ok_or("it is no step of a job")?;
         Ok(Self {
+            head,
             leaf,
             entry,
             proof,
@@ -71,10 +83,10 @@ impl Step {
     }
 
     /// What the job does.
-    pub const fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> &str {
         match &self.did {
             Did::Import { .. } => "import",
-            Did::Other(step) => step.kind.name(),
+            Did::Other(step) => &step.kind,
         }
     }
 
@@ -139,7 +151,7 @@ impl Step {
                 "checksum": consumed.and_then(|consumed| consumed.checksum).map(|sum| hex(&sum)),
             }),
             Did::Other(step) => json!({
-                "kind": step.kind.name(),
+                "kind": step.kind,
                 "subject": step.subject,
                 "done": step.done,
                 "total": step.total,
@@ -152,7 +164,15 @@ impl Step {
             "entry": hex(&self.entry),
             "proof": self.proof.iter().map(Hash::to_string).collect::<Vec<_>>(),
         });
-        let parts = [&first, &did, &proof]
+        let place = match &self.did {
+            Did::Other(JobStep {
+                graph: Some(graph),
+                member,
+                ..
+            }) => json!({"graph": graph, "member": member}),
+            _ => Json::Null,
+        };
+        let parts = [&first, &did, &place, &proof]
             .into_iter()
             .filter_map(Json::as_object);
         Json::Object(parts.flat_map(Map::clone).collect())

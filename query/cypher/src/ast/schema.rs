@@ -293,6 +293,8 @@ pub enum ShowSubject {
     Aliases(Option<Identifier>),
     /// `[MATERIALIZED] VIEWS`.
     Views,
+    /// `JOBS`.
+    Jobs,
     /// `CURRENT USER`.
     CurrentUser,
     /// `USERS`.

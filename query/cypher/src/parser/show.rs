@@ -12,7 +12,7 @@ use crate::keyword::Keyword;
 use crate::lexer::TokenKind;
 
 /// What may follow SHOW, for suggestions.
-const SUBJECTS: [&str; 24] = [
+const SUBJECTS: [&str; 25] = [
     "INDEXES",
     "CONSTRAINTS",
     "FUNCTIONS",
@@ -28,6 +28,7 @@ const SUBJECTS: [&str; 24] = [
     "BUDGETS",
     "HOLDS",
     "VIEWS",
+    "JOBS",
     "CURRENT USER",
     "USERS",
     "ROLES",
@@ -147,6 +148,9 @@ impl Parser<'_> {
         }
         if self.eat_any(&["HOLDS", "HOLD"]) {
             return Ok(ShowSubject::Holds);
+        }
+        if self.eat_any(&["JOBS", "JOB"]) {
+            return Ok(ShowSubject::Jobs);
         }
         let is_materialized = self.eat_word("MATERIALIZED");
         if self.eat_any(&["VIEWS", "VIEW"]) {

@@ -185,6 +185,7 @@ fn subject(f: &mut Formatter<'_>, subject: &ShowSubject) -> fmt::Result {
         ShowSubject::Holds => f.write_str("SHOW HOLDS"),
         ShowSubject::Aliases(None) => f.write_str("SHOW ALIASES FOR DATABASES"),
         ShowSubject::Aliases(Some(name)) => write!(f, "SHOW ALIAS {} FOR DATABASE", Name(name)),
+        ShowSubject::Jobs => f.write_str("SHOW JOBS"),
         ShowSubject::Views => f.write_str("SHOW VIEWS"),
         ShowSubject::CurrentUser => f.write_str("SHOW CURRENT USER"),
         ShowSubject::Users => f.write_str("SHOW USERS"),

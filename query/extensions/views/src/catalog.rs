@@ -14,6 +14,7 @@ use retrograph_cypher::ast::Query;
 use retrograph_engine::Tickets;
 use retrograph_engine::materialized::{Rewrite, ViewCatalog, ViewSet};
 use retrograph_engine::{AsOf, Collected, Engine, Output, Parameters, QueryError, RunOptions};
+use retrograph_extension::JobKind;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
@@ -92,6 +93,7 @@ struct Loaded {
 pub(crate) struct Catalog {
     database: Weak<Database>,
     pub worker: Arc<Worker>,
+    jobs: JobKind,
     loaded: RwLock<Loaded>,
     /// Every view that is in memory, with its group. A definition that is loaded takes over the rows of an equal one.
     alive: Mutex<Vec<(u64, Weak<View>)>>,
@@ -107,10 +109,11 @@ impl ViewCatalog for Catalog {
 }
 
 impl Catalog {
-    pub fn new(database: &Arc<Database>, engine: Arc<Engine>) -> Self {
+    pub fn new(database: &Arc<Database>, engine: Arc<Engine>, jobs: JobKind) -> Self {
         Self {
             database: Arc::downgrade(database),
             worker: Arc::new(Worker::new(engine)),
+            jobs,
             loaded: RwLock::default(),
             alive: Mutex::default(),
             quotas: Mutex::default(),
@@ -209,6 +212,7 @@ impl Catalog {
                 .filter_map(|(_, view)| view.upgrade())
                 .find(is_it);
             let view = known.map_or_else(|| self.register(group, name, text, quota), Ok)?;
+            view.name_graph(graph);
             definitions
                 .entry(group)
                 .or_insert_with(|| (graph.clone(), Vec::new()))
@@ -265,6 +269,7 @@ impl Catalog {
             text.clone(),
             Definition::parse(text)?,
             quota,
+            self.jobs.clone(),
         ));
         let mut alive = self.alive.lock();
         alive.retain(|(_, view)| view.strong_count() > 0);

@@ -48,7 +48,11 @@ impl Views {
             plan_cache_bytes_max: 8 << 20,
             ..EngineSettings::default()
         }));
-        let catalog = Arc::new(catalog::Catalog::new(database, engine));
+        let catalog = Arc::new(catalog::Catalog::new(
+            database,
+            engine,
+            registry.job_kind("view"),
+        ));
         database.engine().use_views(catalog.clone());
         procedures::register(&catalog, registry, slow);
         Self { catalog }

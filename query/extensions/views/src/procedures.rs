@@ -272,10 +272,16 @@ fn build(call: &Call<'_, '_>, view: &View) -> Result<(), QueryError> {
             )),
             other => other,
         })?;
+    view.name_graph(
+        &call
+            .database
+            .graph_name(call.context.caller.origin.database()),
+    );
     let deadline = ending.timeout.map(|timeout| Instant::now() + timeout);
     let runner = Runner {
         engine,
         graph: &call.graph,
+        actor: Some(&call.context.caller.actor),
         cancel: ending.cancel.unwrap_or_default(),
         deadline,
         memory_bytes_max: view.quota.working_bytes(),

@@ -41,6 +41,7 @@ impl ViewSource for Source {
         let runner = Runner {
             engine: &self.worker.engine,
             graph,
+            actor: None,
             cancel: request.cancel.clone(),
             // The other half is left for the query's own plan.
             deadline: request.timeout.map(|timeout| Instant::now() + timeout / 2),

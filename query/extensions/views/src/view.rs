@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
+use retrograph_engine::CancelToken;
+use retrograph_extension::{JobKind, JobStart};
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Among, Graph, GraphRead};
 
@@ -42,6 +44,8 @@ pub struct Statistics {
 #[derive(Default)]
 struct Status {
     statistics: Statistics,
+    /// The present name of the graph, for the jobs that build the view.
+    graph: Option<Arc<str>>,
     /// The version, and the tenant's free bytes, at which it was set aside.
     failed_at: Option<(Version, usize)>,
     /// Until then, queries do not ask for work in the background.
@@ -53,6 +57,7 @@ pub(crate) struct View {
     pub text: Arc<str>,
     pub definition: Definition,
     pub quota: Arc<Quota>,
+    jobs: JobKind,
     /// Whether the worker is to refresh it, or is doing so.
     pub is_queued: AtomicBool,
     stored: Mutex<Option<Stored>>,
@@ -70,16 +75,27 @@ pub(crate) enum Effort {
 pub(crate) type Locked<'v> = MutexGuard<'v, Option<Stored>>;
 
 impl View {
-    pub fn new(name: Arc<str>, text: Arc<str>, definition: Definition, quota: Arc<Quota>) -> Self {
+    pub fn new(
+        name: Arc<str>,
+        text: Arc<str>,
+        definition: Definition,
+        quota: Arc<Quota>,
+        jobs: JobKind,
+    ) -> Self {
         Self {
             name,
             text,
             definition,
             quota,
+            jobs,
             is_queued: AtomicBool::new(false),
             stored: Mutex::default(),
             status: Mutex::default(),
         }
+    }
+
+    pub fn name_graph(&self, graph: &Arc<str>) {
+        self.status.lock().graph = Some(Arc::clone(graph));
     }
 
     pub fn statistics(&self) -> Statistics {
@@ -235,16 +251,38 @@ impl View {
         if effort == Effort::FewChanges {
             return Ok(false);
         }
-        *stored = Some(Stored::build(
-            &self.definition,
-            &self.quota,
-            runner,
-            moment.clone(),
-        )?);
+        *stored = Some(self.build(runner, moment)?);
         let mut status = self.status.lock();
         (status.failed_at, status.statistics.reason) = (None, None);
         status.statistics.builds += 1;
         Ok(true)
+    }
+
+    /// Computes the rows from the whole graph, as a job.
+    fn build(&self, runner: &Runner<'_>, moment: &Moment) -> Result<Stored, Failure> {
+        let graph = self.status.lock().graph.clone();
+        let job = self.jobs.begin(JobStart {
+            graph: graph.as_deref(),
+            subject: &self.name,
+            actor: runner.actor,
+            cancel: CancelToken::within([runner.cancel.clone()]),
+            is_routine: true,
+        });
+        let runner = Runner {
+            cancel: job.cancel_token().clone(),
+            tickets: runner.tickets.clone(),
+            ..*runner
+        };
+        let built = Stored::build(&self.definition, &self.quota, &runner, moment.clone());
+        // The message of an error may quote data.
+        job.end(match &built {
+            Ok(_) => Ok(format!(
+                "the view is built for version {}",
+                moment.version.0
+            )),
+            Err(_) => Err("the view was not built; `SHOW VIEWS` says why"),
+        });
+        built
     }
 
     fn publish(&self, stored: Option<&Stored>) {

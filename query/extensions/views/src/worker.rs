@@ -86,6 +86,7 @@ fn run((view, graph): &Task, engine: &Engine, stop: &CancelToken) {
         let runner = Runner {
             engine,
             graph,
+            actor: None,
             cancel: stop.clone(),
             deadline: Some(began + BUILD_TIME_MAX),
             memory_bytes_max: view.quota.working_bytes(),

@@ -68,7 +68,7 @@ fn create(database: &Arc<Database>) -> Procedure {
                 Some(Value::List(names)) => (0..names.len()).map(|at| text(names, at).to_string()).collect(),
                 _ => Vec::new(),
             };
-            let request = BackupRequest { url: text(arguments, 0).to_string(), graphs, is_partial: is_true(arguments, 1) };
+            let request = BackupRequest { url: text(arguments, 0).to_string(), graphs, is_partial: is_true(arguments, 1), actor: Some(Arc::clone(&context.caller.actor)) };
             let database = open(&database)?;
             let graphs = match is_url(&request.url) {
                 true => on_repository(&database, context, |repositories, cancel| repositories.back_up(&request, cancel))?,

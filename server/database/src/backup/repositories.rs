@@ -21,6 +21,8 @@ pub struct BackupRequest {
     pub graphs: Vec<String>,
     /// Whether a graph may be left out if no member that holds it can upload it.
     pub is_partial: bool,
+    /// Who asks, as commits record them. None stands for the server itself.
+    pub actor: Option<Arc<str>>,
 }
 
 /// Which graph is to be restored.

@@ -35,6 +35,14 @@ pub enum DatabaseError {
         /// Its case.
         case: Arc<str>,
     },
+    /// A feature objects to dropping a graph.
+    #[error("graph `{graph}` has {reason}, and cannot be dropped")]
+    Objected {
+        /// The graph.
+        graph: Arc<str>,
+        /// What stands against dropping it.
+        reason: String,
+    },
     /// The data directory cannot be used.
     #[error(transparent)]
     DataDir(#[from] DataDirError),

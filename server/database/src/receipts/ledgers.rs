@@ -177,7 +177,7 @@ impl Database {
     }
 
     /// A signed tree head over all that is in the ledger of a graph by now. `None` if the graph is gone.
-    pub(super) fn latest_head(
+    pub(crate) fn latest_head(
         &self,
         graph: &Arc<Graph>,
     ) -> Result<Option<Arc<SignedHead>>, ReceiptError> {

@@ -7,7 +7,6 @@
 
 mod answered;
 mod disclosure;
-mod jobs;
 mod key_procedures;
 mod keys;
 mod ledgers;
@@ -17,10 +16,10 @@ mod outbox;
 mod ownership;
 mod pins;
 mod policy;
-mod procedures;
+pub(crate) mod procedures;
 mod queue;
 mod recorded_policy;
-mod records;
+pub(crate) mod records;
 mod releases;
 mod replay;
 mod rows;
@@ -32,7 +31,6 @@ mod values;
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use retrograph_cypher::Concealed;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{Authorizer, ViewRequest};
@@ -61,8 +59,6 @@ pub(crate) use records::LAST_SIGNED;
 pub use records::recorded_signing_keys;
 use rows::HashedRows;
 
-pub(crate) use jobs::record_builds;
-pub use jobs::{JobKind, JobProgress, JobState, JobStep};
 pub use openings::{KeptOpening, check_openings};
 use pins::{Pins, Trailer};
 pub use pins::{is_time_observed, is_uncommitted, policies_in_force};
@@ -86,8 +82,6 @@ pub(crate) struct Receipts {
     policies: Policies,
     keys: SigningKeys,
     heads: Heads,
-    /// Held while a step of a job is stated.
-    stepping: Mutex<()>,
     numbers: Numbers,
 }
 
@@ -178,7 +172,7 @@ pub enum ReceiptError {
 }
 
 impl ReceiptError {
-    fn of_query(self, committed: Option<Version>) -> QueryError {
+    pub(crate) fn of_query(self, committed: Option<Version>) -> QueryError {
         no_receipt(&self, committed)
     }
 }

@@ -181,6 +181,17 @@ impl Shared {
         }
     }
 
+    /// Puts statements into the log of a graph, through its leader, and waits until they are there.
+    fn state(&self, graph: &Arc<Graph>, batch: Vec<Stated<'_>>) -> Result<(), String> {
+        match self.forward.get().zip(graph.identity()) {
+            Some((forward, identity)) if !graph.is_leading() => {
+                let entry = Entry::Statements(batch).encode(None);
+                forward(graph, [&identity.graph[..], &entry].concat())
+            }
+            _ => graph.state(batch).map_err(|error| chain(&error)),
+        }
+    }
+
     /// Puts the statements of one graph into its log, and leaves those that are not there yet.
     fn send(&self, statements: &mut Vec<Unsent>) -> Result<(), String> {
         while let Some(first) = statements.first() {
@@ -191,13 +202,7 @@ impl Shared {
             });
             let count = fit.count().max(1);
             let batch = statements[..count].iter().map(Unsent::stated).collect();
-            let sent = match self.forward.get().zip(graph.identity()) {
-                Some((forward, identity)) if !graph.is_leading() => {
-                    let entry = Entry::Statements(batch).encode(None);
-                    forward(graph, [&identity.graph[..], &entry].concat())
-                }
-                _ => graph.state(batch).map_err(|error| chain(&error)),
-            };
+            let sent = self.state(graph, batch);
             // The ledger of a graph that is gone is gone with it.
             if graph.check_in_use().is_ok() {
                 sent?;
@@ -220,6 +225,15 @@ fn by_graph(statements: impl Iterator<Item = Unsent>) -> impl Iterator<Item = Ve
 }
 
 impl Database {
+    /// Puts one statement into the log of a graph, whichever member leads the graph.
+    pub(crate) fn state_at_leader(
+        &self,
+        graph: &Arc<Graph>,
+        statement: Stated<'_>,
+    ) -> Result<(), String> {
+        self.receipts.outbox.shared.state(graph, vec![statement])
+    }
+
     /// Says how statements reach the member that leads their graph, which is to [take](Self::take_statements) the
     /// message.
     pub fn forward_statements_by(

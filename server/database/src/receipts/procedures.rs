@@ -22,7 +22,7 @@ use super::KeptOpening;
 use super::releases::Release;
 use super::replay::Replayer;
 use super::replay::{Difference, ReplayError, Verdict};
-use super::{ReceiptPolicy, disclosure, jobs, key_procedures, list};
+use super::{ReceiptPolicy, disclosure, key_procedures, list};
 use crate::database::Database;
 use crate::procedures::{is_true, open, procedure, text};
 use crate::registry;
@@ -66,7 +66,6 @@ pub(crate) fn register(database: &Arc<Database>) {
     ];
     let all = std::iter::once(policy).chain(others);
     let all = all.chain(disclosure::procedures(database));
-    let all = all.chain(jobs::procedures(database));
     for procedure in all.chain(key_procedures::procedures(database)) {
         database.engine().register_procedure(procedure);
     }
@@ -81,7 +80,7 @@ type Body = dyn Fn(
     + Send
     + Sync;
 
-pub(super) fn listing(
+pub(crate) fn listing(
     database: &Arc<Database>,
     (name, needs): (&str, Needs),
     description: &str,
@@ -153,7 +152,7 @@ fn policies(database: &Arc<Database>) -> Procedure {
 }
 
 /// The graph that a procedure is called on, for its ledger. Whoever takes it has to keep hidden data from a restricted caller.
-pub(super) fn ledger_of(
+pub(crate) fn ledger_of(
     database: &Database,
     context: &CallContext<'_>,
 ) -> Result<Arc<Graph>, QueryError> {
@@ -167,7 +166,7 @@ pub(super) fn ledger_of(
 }
 
 /// Whether a caller may see the receipts of everybody. The questions of others may quote data that a policy hides.
-pub(super) fn sees_all(context: &CallContext<'_>) -> bool {
+pub(crate) fn sees_all(context: &CallContext<'_>) -> bool {
     audits(context) && !context.read.is_restricted()
 }
 
@@ -186,13 +185,13 @@ pub(super) fn refuse_restricted_auditor(context: &CallContext<'_>) -> Result<(),
 }
 
 /// Refuses a procedure to those who may not audit.
-pub(super) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<(), QueryError> {
+pub(crate) fn may_audit(context: &CallContext<'_>, procedure: &str) -> Result<(), QueryError> {
     refuse_restricted_auditor(context)?;
     let refused = || Refusal::Forbidden(format!("`{procedure}` needs the action `audit`"));
     Ok(sees_all(context).then_some(()).ok_or_else(refused)?)
 }
 
-pub(super) fn int(number: u64) -> Value {
+pub(crate) fn int(number: u64) -> Value {
     Value::Int(i64::try_from(number).unwrap_or(i64::MAX))
 }
 

@@ -32,13 +32,13 @@ const HEAD: u8 = 0xf1;
 const KEY: u8 = 0xf2;
 /// The last id of what only a database with a signing key states: receipts, and records of heads and keys.
 pub(crate) const LAST_SIGNED: [u8; 16] = id_of(&[KEY], 0xff);
-pub(super) const JOB: u8 = 0xf3;
+pub(crate) const JOB: u8 = 0xf3;
 
 /// How often tree heads are recorded, of ledgers that have grown.
 const PERIOD: Duration = Duration::from_secs(5);
 
 /// The id that begins with some bytes, and has another one in all other places.
-pub(super) const fn id_of(start: &[u8], rest: u8) -> [u8; 16] {
+pub(crate) const fn id_of(start: &[u8], rest: u8) -> [u8; 16] {
     let mut id = [rest; 16];
     id.split_at_mut(start.len()).0.copy_from_slice(start);
     id

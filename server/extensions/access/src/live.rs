@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use retrograph_admission::Limits;
 use retrograph_approvals::Flag;
+use retrograph_approvals::StoredFlag;
 use retrograph_budgets::budget_settings;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_identity::{ATTRIBUTE, DEFAULT_TENANT, EVERY_GRAPH, privilege_statement};
+use retrograph_server::SystemRecord;
 use retrograph_server::{Database, Record, Records, StoredPolicy};
 
 use crate::rule::{Kind, Rule, Rules, TENANT};
@@ -211,13 +213,12 @@ impl Reader<'_> {
     }
 
     fn flags(&mut self) -> Result<(), QueryError> {
-        let mut flags = Vec::from_iter(
-            self.rows(
-                "MATCH (f:Flag) RETURN properties(f) ORDER BY f.tenant, f.name, f.number DESC",
-            )?
+        let settings = self
+            .rows("MATCH (f:Flag) RETURN properties(f) ORDER BY f.tenant, f.name, f.number DESC")?;
+        let flags = settings
             .iter()
-            .map(Flag::of),
-        );
+            .map(|it| StoredFlag::read(it).map(|it| Flag::of(&it)));
+        let mut flags = flags.collect::<Result<Vec<_>, _>>()?;
         flags.dedup_by(|older, latest| {
             (&older.tenant, &older.name) == (&latest.tenant, &latest.name)
         });

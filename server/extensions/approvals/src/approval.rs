@@ -1,13 +1,14 @@
 //! The life of an approval: pending, then approved or refused, then used once. It expires at any point before its use.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use retrograph_engine::{Parameters, QueryError, Refusal};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Principal, Proof, Record, Records};
-use retrograph_server::{read_parameters, write_parameters};
+use retrograph_identity::{Call, Principal, Proof, Records};
+use retrograph_server::{damaged_record, read_parameters, record, write_parameters};
 
 use crate::refused;
 
@@ -15,7 +16,7 @@ use crate::refused;
 const VALIDITY: i64 = 7 * 86_400_000_000;
 
 /// How many requests of one user may be pending.
-const PENDING_MAX: u64 = 20;
+const PENDING_MAX: usize = 20;
 
 /// A user who takes part in an approval.
 pub(crate) struct Person {
@@ -49,15 +50,14 @@ impl Person {
         self.roles.iter().any(|own| **own == *role)
     }
 
-    pub(crate) fn has_requested(&self, approval: &Record) -> bool {
-        approval.text("requester") == self.principal.id
+    pub(crate) fn has_requested(&self, approval: &Approval) -> bool {
+        approval.requester == self.principal.id
     }
 
     /// Whether they have the approver's role, in the tenant that the request is addressed to.
-    pub(crate) fn is_asked(&self, approval: &Record) -> bool {
-        let is_in_tenant =
-            self.principal.is_operator || approval.text("tenant") == self.principal.tenant;
-        is_in_tenant && self.has_role(&approval.text("role"))
+    pub(crate) fn is_asked(&self, approval: &Approval) -> bool {
+        let is_in_tenant = self.principal.is_operator || approval.tenant == self.principal.tenant;
+        is_in_tenant && self.has_role(&approval.role)
     }
 }
 
@@ -69,62 +69,118 @@ pub fn in_person(call: &Call<'_, '_>) -> Result<Principal, QueryError> {
     Ok(Person::acting(call)?.principal)
 }
 
-/// A request as it stands, for features in which others act on it too.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Approval {
-    /// What identifies it.
-    pub id: Arc<str>,
-    /// `pending`, `approved`, `refused`, `used` or `expired`.
-    pub state: Arc<str>,
-    /// What it is about.
-    pub subject: Arc<str>,
-    /// The id of the user who asked.
-    pub requester: Arc<str>,
-    /// What the approver agrees to.
-    pub details: Parameters,
-    /// All that is stored.
-    pub record: Record,
+record! {
+    /// A request for an approval, with what has become of it.
+    #[derive(Debug)]
+    pub struct Approval: "Approval" {
+        /// What identifies the request.
+        "id" => id: Arc<str>,
+        /// What is asked for, such as `privacy.appeal`.
+        "kind" => kind: Arc<str>,
+        /// What the request is about.
+        "subject" => subject: Arc<str>,
+        /// The encoded [details](Self::details).
+        "details" => encoded_details: Arc<[u8]>,
+        /// The tenant whose users decide.
+        "tenant" => tenant: Arc<str>,
+        /// The role that the approver must have.
+        "role" => role: Arc<str>,
+        /// Why the approval is needed.
+        "reason" => reason: Arc<str>,
+        /// The id of the user who asked.
+        "requester" => requester: Arc<str>,
+        /// The name of that user.
+        "requesterName" => requester_name: Arc<str>,
+        /// When the request was filed.
+        "requested" => requested: SystemTime,
+        /// Until when the request can be decided and used.
+        "expires" => expires: SystemTime,
+        /// `pending`, `approved`, `refused` or `used`, whether or not the request has expired since.
+        "state" => recorded_state: Arc<str>,
+        /// The id of the user who decided.
+        "approver" => approver: Option<Arc<str>>,
+        /// The name of that user.
+        "approverName" => approver_name: Option<Arc<str>>,
+        /// What that user had to say.
+        "comment" => comment: Option<Arc<str>>,
+        /// When the request was decided.
+        "decided" => decided: Option<SystemTime>,
+        /// When the approval was used.
+        "used" => used: Option<SystemTime>,
+    }
 }
 
 impl Approval {
+    /// The requests that have some properties, the latest first.
+    pub(crate) fn matching(
+        records: &Records<'_>,
+        key: &[(&'static str, Value)],
+    ) -> Result<Vec<Self>, QueryError> {
+        let mut found = records.find::<Self>(key)?;
+        found.sort_by_key(|approval| Reverse(approval.requested));
+        Ok(found)
+    }
+
     /// The requests of a kind, the latest first.
     ///
     /// # Errors
     /// The system graph cannot be read.
     pub fn all(records: &Records<'_>, kind: &str) -> Result<Vec<Self>, QueryError> {
-        let text =
-            "MATCH (a:Approval {kind: $kind}) RETURN properties(a) ORDER BY a.requested DESC";
-        let of = |record: Record| Self {
-            id: record.text("id"),
-            state: state(&record),
-            subject: record.text("subject"),
-            requester: record.text("requester"),
-            details: details(&record),
-            record,
-        };
-        Ok(records
-            .run(text, [("kind", kind.into())])?
-            .into_iter()
-            .map(of)
-            .collect())
+        Self::matching(records, &[("kind", kind.into())])
     }
 
-    /// Refuses it unless it is approved, unexpired and unused.
+    /// The state now: `pending`, `approved`, `refused`, `used` or `expired`.
+    #[must_use]
+    pub fn state(&self) -> Arc<str> {
+        let is_open = matches!(&*self.recorded_state, "pending" | "approved");
+        match is_open && self.expires <= MachineClock.now() {
+            true => "expired".into(),
+            false => Arc::clone(&self.recorded_state),
+        }
+    }
+
+    /// What the approver agrees to.
     ///
     /// # Errors
-    /// It is in another state, which the error names.
-    pub fn check_approved(&self) -> Result<(), QueryError> {
-        expect_state(&self.record, "approved")
+    /// The record is damaged.
+    pub fn details(&self) -> Result<Parameters, QueryError> {
+        read_parameters(&self.encoded_details).ok_or_else(|| damaged_record("Approval", "details"))
     }
 
-    /// Uses it up. It stays unused if the transaction does not commit.
+    fn expect_state(&self, expected: &str) -> Result<(), QueryError> {
+        match self.state() {
+            state if *state == *expected => Ok(()),
+            state => Err(refused(format!(
+                "approval {} is {state}, not {expected}",
+                self.id
+            ))),
+        }
+    }
+
+    /// Refuses the request unless it is approved, unexpired and unused.
+    ///
+    /// # Errors
+    /// The request is in another state, which the error names.
+    pub fn check_approved(&self) -> Result<(), QueryError> {
+        self.expect_state("approved")
+    }
+
+    /// Uses the approval up. It stays unused if the transaction does not commit.
     ///
     /// # Errors
     /// As [`Self::check_approved`], or the system graph cannot be changed.
     pub fn use_up(&self, records: &Records<'_>) -> Result<(), QueryError> {
         self.check_approved()?;
-        mark_used(records, &self.id)
+        let used = Self {
+            recorded_state: "used".into(),
+            used: Some(MachineClock.now()),
+            ..self.clone()
+        };
+        used.save(records)
+    }
+
+    fn save(&self, records: &Records<'_>) -> Result<(), QueryError> {
+        records.save(&[("id", (*self.id).into())], self)
     }
 }
 
@@ -161,7 +217,7 @@ impl Request<'_> {
     /// # Errors
     /// As [`Self::file`].
     pub fn file_as_version(&self, call: &Call<'_, '_>) -> Result<(String, Version), QueryError> {
-        let (person, role, now) = (Person::acting(call)?, self.role, MachineClock.now().0);
+        let (person, role, now) = (Person::acting(call)?, self.role, MachineClock.now());
         if !call.directory.has_role(role)? {
             return Err(refused(format!("there is no role `{role}`")));
         }
@@ -171,89 +227,54 @@ impl Request<'_> {
             )));
         }
         let id = hex::encode(rand::random::<[u8; 6]>());
-        let requester = Value::String(Arc::clone(&person.principal.id));
-        let approval = Value::map([
-            ("id", id.as_str().into()),
-            ("kind", self.kind.into()),
-            ("subject", self.subject.into()),
-            (
-                "details",
-                Value::Bytes(write_parameters(&self.details).into()),
-            ),
-            ("tenant", self.tenant.into()),
-            ("role", role.into()),
-            ("reason", self.reason.into()),
-            ("requester", requester.clone()),
-            (
-                "requesterName",
-                Value::String(Arc::clone(&person.principal.name)),
-            ),
-            ("requested", Value::Int(now)),
-            (
-                "expires",
-                Value::Int(self.expires.map_or(now + VALIDITY, |time| time.0)),
-            ),
-            ("state", "pending".into()),
-        ]);
+        let approval = Approval {
+            id: id.as_str().into(),
+            kind: self.kind.into(),
+            subject: self.subject.into(),
+            encoded_details: write_parameters(&self.details).into(),
+            tenant: self.tenant.into(),
+            role: role.into(),
+            reason: self.reason.into(),
+            requester: person.principal.id,
+            requester_name: person.principal.name,
+            requested: now,
+            expires: self.expires.unwrap_or(SystemTime(now.0 + VALIDITY)),
+            recorded_state: "pending".into(),
+            approver: None,
+            approver_name: None,
+            comment: None,
+            decided: None,
+            used: None,
+        };
         let activity = format!(
             "request approval {id} ({}) from the role `{role}`",
             self.kind
         );
         let (_, version) = call.directory.change_records(&call.actor(), &activity, |records| {
-            let pending = "MATCH (a:Approval {requester: $requester, state: 'pending'}) WHERE a.expires > $now RETURN {count: count(a)}";
-            let pending = records.run(pending, [("requester", requester.clone()), ("now", Value::Int(now))])?;
-            if pending.iter().any(|pending| pending.count("count") >= PENDING_MAX) {
+            let key = [("requester", (*approval.requester).into()), ("state", "pending".into())];
+            let pending = records.find::<Approval>(&key)?;
+            if pending.iter().filter(|pending| pending.expires > now).count() >= PENDING_MAX {
                 return Err(refused(format!("you have {PENDING_MAX} pending requests; wait until one is decided or expires")));
             }
-            records.run("CREATE (a:Approval) SET a = $approval", [("approval", approval.clone())])
+            records.create(&approval)
         })?;
         Ok((id, version))
     }
-}
-
-/// The state of an approval now.
-pub(crate) fn state(approval: &Record) -> Arc<str> {
-    let stored = approval.text("state");
-    let is_open = matches!(&*stored, "pending" | "approved");
-    match is_open && approval.time("expires") <= Some(MachineClock.now()) {
-        true => "expired".into(),
-        false => stored,
-    }
-}
-
-pub(crate) fn details(approval: &Record) -> Parameters {
-    approval
-        .bytes("details")
-        .and_then(|bytes| read_parameters(&bytes))
-        .unwrap_or_default()
 }
 
 /// An approval that passes a test. To everybody else it does not exist.
 pub(crate) fn find(
     records: &Records<'_>,
     id: &str,
-    may_see: impl Fn(&Record) -> bool,
-) -> Result<Record, QueryError> {
-    let found = records.run(
-        "MATCH (a:Approval {id: $id}) RETURN properties(a)",
-        [("id", id.into())],
-    )?;
+    may_see: impl Fn(&Approval) -> bool,
+) -> Result<Approval, QueryError> {
+    let found = records.find(&[("id", id.into())])?;
     let found = found.into_iter().find(may_see);
     found.ok_or_else(|| {
         refused(format!(
             "there is no approval `{id:.40}` for you; `retrograph approval list` shows yours"
         ))
     })
-}
-
-pub(crate) fn expect_state(approval: &Record, expected: &str) -> Result<(), QueryError> {
-    match state(approval) {
-        state if *state == *expected => Ok(()),
-        state => Err(refused(format!(
-            "approval {} is {state}, not {expected}",
-            approval.text("id")
-        ))),
-    }
 }
 
 /// Approves or refuses a request, and returns the version of `system` that records it.
@@ -282,34 +303,19 @@ pub(crate) fn decide(
                 )
                 .into());
             }
-            expect_state(&approval, "pending")?;
-            let decision = Value::map([
-                ("state", state.into()),
-                ("approver", Value::String(Arc::clone(&person.principal.id))),
-                (
-                    "approverName",
-                    Value::String(Arc::clone(&person.principal.name)),
-                ),
-                ("comment", comment.map_or(Value::Null, Value::from)),
-                ("decided", Value::Int(MachineClock.now().0)),
-            ]);
-            records.run(
-                "MATCH (a:Approval {id: $id}) SET a += $decision",
-                [("id", id.into()), ("decision", decision)],
-            )
+            approval.expect_state("pending")?;
+            let decided = Approval {
+                recorded_state: state.into(),
+                approver: Some(Arc::clone(&person.principal.id)),
+                approver_name: Some(Arc::clone(&person.principal.name)),
+                comment: comment.map(Arc::from),
+                decided: Some(MachineClock.now()),
+                ..approval
+            };
+            decided.save(records)
         },
     );
     Ok(decided?.1)
-}
-
-pub(crate) fn mark_used(records: &Records<'_>, id: &str) -> Result<(), QueryError> {
-    let text = "MATCH (a:Approval {id: $id}) SET a.state = 'used', a.used = $now";
-    records
-        .run(
-            text,
-            [("id", id.into()), ("now", Value::Int(MachineClock.now().0))],
-        )
-        .map(drop)
 }
 
 /// Uses up the oldest valid approval that a user has for a kind and subject, and returns its id and details. It stays
@@ -323,28 +329,18 @@ pub fn take(
     subject: &str,
     requester: &str,
 ) -> Result<Option<(Arc<str>, Parameters)>, QueryError> {
-    let text = "MATCH (a:Approval {kind: $kind, subject: $subject, requester: $requester, state: 'approved'}) \
-                RETURN properties(a) ORDER BY a.requested";
-    let found = records.run(
-        text,
-        [
-            ("kind", kind.into()),
-            ("subject", subject.into()),
-            ("requester", requester.into()),
-        ],
-    )?;
-    let Some(approval) = found
+    let is_valid = |it: &Approval| *it.requester == *requester && &*it.state() == "approved";
+    let Some(approval) = decisions(records, kind, subject)?
         .into_iter()
-        .find(|approval| &*state(approval) == "approved")
+        .rfind(is_valid)
     else {
         return Ok(None);
     };
-    mark_used(records, &approval.text("id"))?;
-    Ok(Some((approval.text("id"), details(&approval))))
+    approval.use_up(records)?;
+    Ok(Some((Arc::clone(&approval.id), approval.details()?)))
 }
 
-/// All requests of a kind and subject, the latest first, for approvals that are kept as evidence and never used. The `state`
-/// of each is as it was recorded, whether or not the request has expired since.
+/// All requests of a kind and subject, the latest first, for approvals that are kept as evidence and never used.
 ///
 /// # Errors
 /// The system graph cannot be read.
@@ -352,7 +348,9 @@ pub fn decisions(
     records: &Records<'_>,
     kind: &str,
     subject: &str,
-) -> Result<Vec<Record>, QueryError> {
-    let text = "MATCH (a:Approval {kind: $kind, subject: $subject}) RETURN properties(a) ORDER BY a.requested DESC";
-    records.run(text, [("kind", kind.into()), ("subject", subject.into())])
+) -> Result<Vec<Approval>, QueryError> {
+    Approval::matching(
+        records,
+        &[("kind", kind.into()), ("subject", subject.into())],
+    )
 }

@@ -2,6 +2,7 @@
 //!
 //! A flag that is on for a percentage is stored as off with a `percent`, so that programs that know no percentages read it as off.
 
+use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -12,7 +13,8 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
-use retrograph_identity::{Call, Entry, ForUsers, Record, Records};
+use retrograph_identity::{Call, Entry, ForUsers, Records};
+use retrograph_server::{Field, datetime, record};
 use sha2::{Digest as _, Sha256};
 
 use crate::{reason, refused};
@@ -22,6 +24,55 @@ const NAME_BYTES_MAX: usize = 63;
 
 /// The flag that the server itself reads, for a tenant as a whole.
 pub const PSI: &str = "psi";
+
+record! {
+    /// One setting of a flag.
+    #[derive(Debug)]
+    pub struct StoredFlag: "Flag" {
+        /// The tenant.
+        "tenant" => tenant: Arc<str>,
+        /// The name of the flag.
+        "name" => name: Arc<str>,
+        /// Whether the flag is on for all keys.
+        "enabled" => is_enabled: bool,
+        /// For how many of a hundred keys the flag is on, if that is neither none nor all.
+        "percent" => split: Option<f64>,
+        /// Why the flag was set.
+        "reason" => reason: Arc<str>,
+        /// When the flag goes off by itself.
+        "until" => until: Option<SystemTime>,
+        /// The name of the user who set the flag.
+        "userName" => user: Arc<str>,
+        /// When the flag was set.
+        "time" => time: SystemTime,
+        /// Counts the settings of all flags, because the clocks of successive leaders may differ.
+        "number" => number: u64,
+    }
+}
+
+impl StoredFlag {
+    /// The settings that have some properties, the latest first.
+    fn matching(
+        records: &Records<'_>,
+        key: &[(&'static str, Value)],
+    ) -> Result<Vec<Self>, QueryError> {
+        let mut found = records.find::<Self>(key)?;
+        found.sort_by_key(|setting| Reverse(setting.number));
+        Ok(found)
+    }
+
+    fn percent(&self) -> f64 {
+        if self.is_enabled {
+            100.0
+        } else {
+            self.split.unwrap_or(0.0)
+        }
+    }
+
+    fn has_ended(&self) -> bool {
+        self.until.is_some_and(|until| until <= MachineClock.now())
+    }
+}
 
 /// A flag of a tenant as it is now.
 #[derive(Clone, Debug)]
@@ -39,19 +90,19 @@ pub struct Flag {
 }
 
 impl Flag {
-    /// The flag as the properties of a setting leave it.
+    /// The flag as a setting leaves it.
     #[must_use]
-    pub fn of(setting: &Record) -> Self {
+    pub fn of(setting: &StoredFlag) -> Self {
         Self {
-            until: setting.time("until"),
-            tenant: setting.text("tenant"),
-            name: setting.text("name"),
-            percent: if has_ended(setting) {
+            until: setting.until,
+            tenant: Arc::clone(&setting.tenant),
+            name: Arc::clone(&setting.name),
+            percent: if setting.has_ended() {
                 0.0
             } else {
-                percent_of(setting)
+                setting.percent()
             },
-            number: setting.count("number"),
+            number: setting.number,
         }
     }
 
@@ -71,27 +122,14 @@ impl Flag {
     }
 }
 
-fn percent_of(setting: &Record) -> f64 {
-    match (setting.value("enabled"), setting.value("percent")) {
-        (Value::Bool(true), _) => 100.0,
-        (_, Value::Float(percent)) => percent,
-        _ => 0.0,
-    }
-}
-
 /// The flags of a tenant, by name.
 ///
 /// # Errors
 /// The system graph cannot be read.
 pub fn flags_of(records: &Records<'_>, tenant: &str) -> Result<Vec<Flag>, QueryError> {
-    let text =
-        "MATCH (f:Flag {tenant: $tenant}) RETURN properties(f) ORDER BY f.name, f.number DESC";
-    let mut flags = Vec::from_iter(
-        records
-            .run(text, [("tenant", tenant.into())])?
-            .iter()
-            .map(Flag::of),
-    );
+    let settings = StoredFlag::matching(records, &[("tenant", tenant.into())])?;
+    let mut flags = Vec::from_iter(settings.iter().map(Flag::of));
+    flags.sort_by(|one, other| one.name.cmp(&other.name));
     flags.dedup_by(|older, latest| older.name == latest.name);
     Ok(flags)
 }
@@ -120,29 +158,18 @@ impl FlagSetting<'_> {
     /// The system graph cannot be changed.
     pub fn record(&self, records: &Records<'_>) -> Result<(), QueryError> {
         let is_split = 0.0 < self.percent && self.percent < 100.0;
-        let flag = Value::map([
-            ("tenant", self.tenant.into()),
-            ("name", self.name.into()),
-            ("enabled", Value::Bool(self.percent >= 100.0)),
-            (
-                "percent",
-                if is_split {
-                    Value::Float(self.percent)
-                } else {
-                    Value::Null
-                },
-            ),
-            ("reason", self.reason.into()),
-            (
-                "until",
-                self.until.map_or(Value::Null, |until| Value::Int(until.0)),
-            ),
-            ("userName", self.user.into()),
-            ("time", Value::Int(MachineClock.now().0)),
-        ]);
-        // The settings are numbered, because the clocks of successive leaders may differ.
-        let text = "OPTIONAL MATCH (old:Flag) WITH count(old) AS number CREATE (f:Flag) SET f = $flag, f.number = number";
-        records.run(text, [("flag", flag)]).map(drop)
+        let counted = records.run("MATCH (f:Flag) RETURN {count: count(f)}", [])?;
+        records.create(&StoredFlag {
+            tenant: self.tenant.into(),
+            name: self.name.into(),
+            is_enabled: self.percent >= 100.0,
+            split: is_split.then_some(self.percent),
+            reason: self.reason.into(),
+            until: self.until,
+            user: self.user.into(),
+            time: MachineClock.now(),
+            number: counted.iter().map(|row| row.count("count")).sum(),
+        })
     }
 }
 
@@ -195,20 +222,22 @@ pub fn flag_in_force(
     records: &Records<'_>,
     tenant: &str,
     name: &str,
-) -> Result<Option<Record>, QueryError> {
-    let text = "MATCH (f:Flag {tenant: $tenant, name: $name}) RETURN properties(f) ORDER BY f.number DESC LIMIT 1";
-    let latest = records
-        .run(text, [("tenant", tenant.into()), ("name", name.into())])?
-        .pop();
-    Ok(
-        latest
-            .filter(|flag| matches!(flag.value("enabled"), Value::Bool(true)) && !has_ended(flag)),
-    )
+) -> Result<Option<StoredFlag>, QueryError> {
+    let latest = latest_setting(records, tenant, name)?;
+    Ok(latest.filter(|setting| setting.is_enabled && !setting.has_ended()))
 }
 
-fn has_ended(flag: &Record) -> bool {
-    flag.time("until")
-        .is_some_and(|until| until <= MachineClock.now())
+/// The latest setting of a flag of a tenant.
+///
+/// # Errors
+/// The system graph cannot be read.
+pub fn latest_setting(
+    records: &Records<'_>,
+    tenant: &str,
+    name: &str,
+) -> Result<Option<StoredFlag>, QueryError> {
+    let key = [("tenant", tenant.into()), ("name", name.into())];
+    Ok(StoredFlag::matching(records, &key)?.into_iter().next())
 }
 
 fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
@@ -296,34 +325,24 @@ fn listing(name: &'static str, description: &'static str, is_current: bool) -> E
         .gives("percent", Type::Float)
         .rows(move |call| {
             let own = call.user()?.principal()?.tenant;
-            let mut found = call.directory.records()?.run(
-                "MATCH (f:Flag) RETURN properties(f) ORDER BY f.number DESC",
-                [],
-            )?;
+            let mut found = StoredFlag::matching(&call.directory.records()?, &[])?;
             let mut seen = HashSet::new();
             found.retain(|flag| {
-                let is_latest = seen.insert((flag.text("tenant"), flag.text("name")));
+                let is_latest = seen.insert((Arc::clone(&flag.tenant), Arc::clone(&flag.name)));
                 (is_latest || !is_current)
-                    && (!call.context.caller.is_confined || flag.text("tenant") == own)
+                    && (!call.context.caller.is_confined || flag.tenant == own)
             });
-            let row = |flag: &Record| {
+            let row = |flag: &StoredFlag| {
+                let is_over = is_current && flag.has_ended();
                 vec![
-                    flag.value("tenant"),
-                    flag.value("name"),
-                    if is_current && has_ended(flag) {
-                        Value::Bool(false)
-                    } else {
-                        flag.value("enabled")
-                    },
-                    flag.datetime("until"),
-                    flag.value("reason"),
-                    flag.value("userName"),
-                    flag.datetime("time"),
-                    Value::Float(if is_current {
-                        Flag::of(flag).percent
-                    } else {
-                        percent_of(flag)
-                    }),
+                    flag.tenant.to_value(),
+                    flag.name.to_value(),
+                    Value::Bool(flag.is_enabled && !is_over),
+                    datetime(flag.until),
+                    flag.reason.to_value(),
+                    flag.user.to_value(),
+                    datetime(flag.time),
+                    Value::Float(if is_over { 0.0 } else { flag.percent() }),
                 ]
             };
             Ok(found.iter().map(row).collect())

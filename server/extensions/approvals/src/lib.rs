@@ -1,10 +1,4 @@
-//! Approvals by a second person, and flags of tenants. Both are records in the graph `system`:
-//!
-//! ```text
-//! (:Approval {id, kind, subject, details, tenant, role, reason, requester, requesterName, requested, expires,
-//!             state, approver, approverName, comment, decided, used})
-//! (:Flag {tenant, name, enabled, percent, reason, until, userName, time, number})
-//! ```
+//! Approvals by a second person, and flags of tenants. Both are records in the graph `system`.
 //!
 //! A feature that needs a second person [files](Request::file) a request of its own kind, and later [takes](take) the
 //! approval in the transaction that acts on it. Each step is a commit, so it has a commit receipt.
@@ -18,7 +12,10 @@ use retrograph_extension::{Extension, FlagState, Registry};
 use retrograph_identity::Arguments;
 
 pub use approval::{Approval, Request, decisions, in_person, take};
-pub use flags::{Flag, FlagSetting, PSI as PSI_FLAG, check_flag_name, flag_in_force, flags_of};
+pub use flags::{
+    Flag, FlagSetting, PSI as PSI_FLAG, StoredFlag, check_flag_name, flag_in_force, flags_of,
+    latest_setting,
+};
 
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;
@@ -28,6 +25,8 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record::<Approval>()?;
+        registry.record::<StoredFlag>()?;
         registry.procedures_for_users(procedures::entries());
         registry.procedures_for_users(flags::entries());
         registry.flags(|records, tenant, key| {

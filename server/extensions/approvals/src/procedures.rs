@@ -6,9 +6,10 @@ use retrograph_engine::{Effect, Needs, Parameters, QueryError, Right};
 use retrograph_errors::chain;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, ForUsers, Record};
+use retrograph_identity::{Call, Entry, ForUsers};
+use retrograph_server::{Field, SystemRecord, datetime};
 
-use crate::approval::{self, Person, Request};
+use crate::approval::{self, Approval, Person, Request};
 use crate::{reason, refused};
 
 /// Anybody may call these; the approval itself says who takes part in it.
@@ -98,11 +99,9 @@ fn use_up(call: &Call<'_, '_>) -> Result<(), QueryError> {
         &call.actor(),
         &format!("use approval {id:.40}"),
         |records| {
-            let is_own = |approval: &Record| {
-                person.has_requested(approval) && &*approval.text("kind") == GENERAL
-            };
-            approval::expect_state(&approval::find(records, &id, is_own)?, "approved")?;
-            approval::mark_used(records, &id)
+            let is_own =
+                |approval: &Approval| person.has_requested(approval) && &*approval.kind == GENERAL;
+            approval::find(records, &id, is_own)?.use_up(records)
         },
     );
     used.map(drop)
@@ -132,26 +131,23 @@ fn list() -> Entry {
         .fold(entry, |entry, column| entry.gives(column, Type::DateTime));
     entry.gives("details", Type::Map).rows(|call| {
         let (person, caller) = (Person::looking(call)?, call.context.caller);
-        let is_audited = |approval: &Record| {
-            caller.is_auditor && approval.text("tenant") == person.principal.tenant
-        };
-        let mut found = call.directory.records()?.run(
-            "MATCH (a:Approval) RETURN properties(a) ORDER BY a.requested DESC",
-            [],
-        )?;
+        let is_audited =
+            |approval: &Approval| caller.is_auditor && approval.tenant == person.principal.tenant;
+        let mut found = Approval::matching(&call.directory.records()?, &[])?;
         found.retain(|approval| {
             !caller.is_confined
                 || is_audited(approval)
                 || person.has_requested(approval)
                 || person.is_asked(approval)
         });
-        let row = |approval: &Record| {
-            let mut row = vec![Value::String(approval::state(approval))];
-            row.extend(TEXTS.map(|(_, key)| approval.value(key)));
-            row.extend(TIMES.map(|key| approval.datetime(key)));
-            row.push(Value::map(approval::details(approval)));
-            row
+        let row = |approval: &Approval| {
+            let (mut row, properties) = (vec![approval.state().to_value()], approval.properties());
+            row.extend(TEXTS.map(|(_, key)| properties.value(key)));
+            row.extend([approval.requested, approval.expires].map(datetime));
+            row.extend([approval.decided, approval.used].map(datetime));
+            row.push(Value::map(approval.details()?));
+            Ok(row)
         };
-        Ok(found.iter().map(row).collect())
+        found.iter().map(row).collect()
     })
 }

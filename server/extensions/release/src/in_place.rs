@@ -82,7 +82,7 @@ impl Operator<'_, '_> {
         step: &str,
     ) -> Result<Recorded, QueryError> {
         let target = self.target(release.group)?;
-        let parts = change::parts(self.database, &target, &release.record.text("change"))?;
+        let parts = change::parts(self.database, &target, &release.change)?;
         let fields = [
             State::Promoting.field(),
             Way::InPlace.field(),
@@ -122,12 +122,7 @@ impl Operator<'_, '_> {
     /// Undoes a promotion in place that has not come to its end.
     pub(crate) fn give_up_in_place(&self, release: &Release) -> Result<Recorded, QueryError> {
         let target = self.target(release.group)?;
-        let release = self.undo(
-            release,
-            &target,
-            Version(release.record.count("from")),
-            target.graph.latest(),
-        )?;
+        let release = self.undo(release, &target, release.from()?, target.graph.latest())?;
         self.record(
             &release,
             "undo an unfinished promotion",
@@ -138,13 +133,10 @@ impl Operator<'_, '_> {
 
     /// Undoes a promoted change in the graph that has it. The commits of clients stay.
     pub(crate) fn roll_back_in_place(&self, release: &Release) -> Result<Recorded, QueryError> {
-        let target = self.target(release.serving_group())?;
+        let target = self.target(release.serving_group()?)?;
         let (from, to) = match release.way {
-            Some(Way::Alias) => (release.forked_at, release.changed_at),
-            _ => (
-                Version(release.record.count("from")),
-                Version(release.record.count("to")),
-            ),
+            Some(Way::Alias) => (release.forked_at()?, release.changed_at()?),
+            _ => (release.from()?, release.to()?),
         };
         let was_promoted = release.state == State::Promoted;
         let (release, _) = self.record(
@@ -236,7 +228,7 @@ impl Operator<'_, '_> {
             &Settings::read(&self.database.records()?, target.group, None)?,
         )?;
         // A denial that came before the data has to outlast the data.
-        let parts = change::parts(self.database, target, &release.record.text("change"));
+        let parts = change::parts(self.database, target, &release.change);
         if parts.is_ok_and(|parts| !matches!(parts.last(), Some(Part::Settings(_)))) {
             self.undo_commits(release, target, &footprint)?;
             return self.apply_settings(release, target, false);

@@ -43,6 +43,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record::<record::Release>()?;
         procedures::register(registry);
         // If this fails, a server tries again, and so does the next step of the release.
         let _ = thaw_abandoned(registry.database());

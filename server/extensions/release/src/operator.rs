@@ -96,22 +96,21 @@ impl Operator<'_, '_> {
         &self,
         release: &Release,
     ) -> Result<[Settings; 2], QueryError> {
-        let read =
-            |group| Settings::read(&self.database.records()?, group, Some(release.rehearsed_at));
-        Ok([read(release.baseline)?, read(release.candidate)?])
+        let version = release.rehearsed_at()?;
+        let read = |group| Settings::read(&self.database.records()?, group, Some(version));
+        Ok([read(release.baseline()?)?, read(release.candidate()?)?])
     }
 
-    /// Drops a fork by the field of the release that names it, if it is there and still on standby.
-    pub(crate) fn drop_fork(&self, release: &Release, field: &str) -> Result<(), QueryError> {
-        let name = release.record.text(field);
+    /// Drops a fork if it is there and still on standby.
+    pub(crate) fn drop_fork(&self, name: &str) -> Result<(), QueryError> {
         match self
             .database
-            .resolve(&name)
+            .resolve(name)
             .is_some_and(|found| found.is_standby)
         {
             true => self
                 .database
-                .drop_graph_by(&name, self.author(String::new()))
+                .drop_graph_by(name, self.author(String::new()))
                 .map_err(failed),
             false => Ok(()),
         }
@@ -124,12 +123,11 @@ impl Operator<'_, '_> {
         release: &Release,
         is_on: bool,
     ) -> Result<(), QueryError> {
-        let name = release.record.text("flag");
-        if name.is_empty() {
+        let Some(name) = &release.flag else {
             return Ok(());
-        }
+        };
         let text = "MATCH (g:Graph) WHERE g.group IN $groups RETURN {tenant: coalesce(g.tenant, $default)} LIMIT 1";
-        let groups = Value::list([release.group, release.candidate].map(int));
+        let groups = Value::list([release.group, release.candidate()?].map(int));
         let found = records.run(
             text,
             [("groups", groups), ("default", DEFAULT_TENANT.into())],
@@ -137,7 +135,7 @@ impl Operator<'_, '_> {
         found.iter().try_for_each(|graph| {
             let setting = FlagSetting {
                 tenant: &graph.text("tenant"),
-                name: &name,
+                name,
                 percent: if is_on { 100.0 } else { 0.0 },
                 reason: &release.title(),
                 until: None,

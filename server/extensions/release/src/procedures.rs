@@ -6,9 +6,10 @@ use std::time::Duration;
 use retrograph_approvals::check_flag_name;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
-use retrograph_extension::{Registry, Signature, UnderPolicy};
+use retrograph_extension::{JobKind, JobStart, Registry, Signature, UnderPolicy};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::{Arguments, Rows};
+use retrograph_server::{Field, SystemRecord, datetime};
 
 use crate::operator::Operator;
 use crate::record::{Release, Way};
@@ -53,8 +54,9 @@ pub(crate) fn register(registry: &Registry<'_>) {
         });
     };
     let step = |name, description, more: (Columns<'_>, usize), results: Columns<'_>, step: Step| {
+        let jobs = registry.job_kind("release");
         let body = move |operator: &Operator<'_, '_>, arguments: &Arguments<'_>| {
-            take_step(operator, arguments, step)
+            take_step(operator, arguments, &jobs, (name, step))
         };
         register(
             Signature::new(Needs::ADMINISTER, name, description)
@@ -156,11 +158,12 @@ const LISTED: [(&str, &str); 8] = [
 ];
 
 fn listed(release: &Release) -> Vec<Value> {
-    let texts = LISTED.map(|(_, field)| release.record.value(field));
+    let properties = release.properties();
+    let texts = LISTED.map(|(_, field)| properties.value(field));
     [
         &[int(release.number)],
         &texts[..],
-        &[release.record.datetime("started")],
+        &[datetime(release.started)],
     ]
     .concat()
 }
@@ -168,7 +171,8 @@ fn listed(release: &Release) -> Vec<Value> {
 fn take_step(
     operator: &Operator<'_, '_>,
     arguments: &Arguments<'_>,
-    step: Step,
+    jobs: &JobKind,
+    (procedure, step): (&str, Step),
 ) -> Result<Rows, QueryError> {
     let name = arguments.text(0)?;
     let group = operator.database.group_named(&name).map_err(failed)?.0;
@@ -179,7 +183,20 @@ fn take_step(
     let turn = Turn::take(operator.database, [group, key]);
     let _turn =
         turn.ok_or_else(|| refused(format!("another step of a release of `{name}` is running")))?;
-    Ok(vec![step(operator, &name, group, arguments)?])
+    let job = jobs.begin(JobStart {
+        graph: Some(&name),
+        subject: procedure,
+        actor: Some(&operator.context.caller.actor),
+        cancel: (operator.context.ending)().cancel.unwrap_or_default(),
+        is_routine: false,
+    });
+    let taken = step(operator, &name, group, arguments);
+    // The message of an error may quote the change or the data, so only the caller gets it.
+    job.end(match &taken {
+        Ok(_) => Ok("the step was taken"),
+        Err(_) => Err("the step has failed, and its caller was told why"),
+    });
+    Ok(vec![taken?])
 }
 
 /// The options of a step.
@@ -322,7 +339,7 @@ fn taken(operator: &Operator<'_, '_>, ((release, version), mut remark): Taken) -
     vec![
         int(release.number),
         release.state.name().into(),
-        release.record.value("way"),
+        release.way.to_value(),
         Value::string(remark),
         int(version.0),
         receipt.map_or(Value::Null, |bytes| Value::Bytes(bytes.into())),

@@ -1,17 +1,11 @@
 //! The record of a release in `system`.
-//!
-//! ```text
-//! (:Release {number, source, name, group, state, change, flag, user, started,
-//!            baseline, candidate, baselineName, candidateName, forkedAt, changedAt, rehearsedAt,
-//!            verdict, namedDirectly, way, from, to, hasSettings})
-//! ```
 
 use std::sync::Arc;
 
 use retrograph_engine::QueryError;
-use retrograph_graph::ids::Version;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_server::{Record, Records};
+use retrograph_server::{Records, damaged_record, record};
 
 use crate::int;
 
@@ -89,68 +83,106 @@ impl Way {
 /// A property of the record with its new value.
 pub(crate) type Field = (&'static str, Value);
 
-/// A release as it was read.
-#[derive(Clone, Debug)]
-pub(crate) struct Release {
-    pub number: u64,
-    /// The name by which it was started: that of the graph, or an alias.
-    pub name: Arc<str>,
-    pub state: State,
-    /// The `source` of the commits that make the change. It is random, so that no other commit has it.
-    pub source: Arc<str>,
-    /// The groups of the graph and of its two forks.
-    pub group: u64,
-    pub baseline: u64,
-    pub candidate: u64,
-    /// The version at which the forks were made.
-    pub forked_at: Version,
-    /// The candidate's version after the change.
-    pub changed_at: Version,
-    /// A version of `system` that has the settings of both forks after the change.
-    pub rehearsed_at: Version,
-    pub way: Option<Way>,
-    pub record: Record,
+impl retrograph_server::Field for State {
+    fn from_value(value: &Value) -> Option<Self> {
+        Self::ALL
+            .into_iter()
+            .find(|state| state.to_value() == *value)
+    }
+
+    fn to_value(&self) -> Value {
+        self.name().into()
+    }
+}
+
+impl retrograph_server::Field for Way {
+    fn from_value(value: &Value) -> Option<Self> {
+        Self::named(&Arc::<str>::from_value(value)?)
+    }
+
+    fn to_value(&self) -> Value {
+        self.name().into()
+    }
+}
+
+record! {
+    /// A release as it was read. Its steps set the optional fields.
+    #[derive(Debug)]
+    pub(crate) struct Release: "Release" {
+        "number" => number: u64,
+        /// The name by which it was started: that of the graph, or an alias.
+        "name" => name: Arc<str>,
+        "group" => group: u64,
+        "state" => state: State,
+        /// The `source` of the commits that make the change. It is random, so that no other commit has it.
+        "source" => source: Arc<str>,
+        /// The script of the change.
+        "change" => change: Arc<str>,
+        /// The flag that follows the release.
+        "flag" => flag: Option<Arc<str>>,
+        "user" => user: Arc<str>,
+        "started" => started: SystemTime,
+        /// The names and the groups of the two forks.
+        "baselineName" => baseline_name: Arc<str>,
+        "candidateName" => candidate_name: Arc<str>,
+        "baseline" => baseline: Option<u64>,
+        "candidate" => candidate: Option<u64>,
+        /// The version at which the forks were made.
+        "forkedAt" => forked_at: Option<Version>,
+        /// The candidate's version after the change.
+        "changedAt" => changed_at: Option<Version>,
+        /// A version of `system` that has the settings of both forks after the change.
+        "rehearsedAt" => rehearsed_at: Option<Version>,
+        "verdict" => verdict: Option<Arc<str>>,
+        /// How many of the checked requests named the graph and not an alias.
+        "namedDirectly" => named_directly: Option<u64>,
+        "way" => way: Option<Way>,
+        /// The versions of the graph before and after a promotion in place.
+        "from" => from: Option<Version>,
+        "to" => to: Option<Version>,
+        /// Whether the graph that the release changed has the settings of the candidate.
+        "hasSettings" => has_settings: Option<bool>,
+    }
+}
+
+/// Defines methods for the fields that an earlier step of the release must have set.
+macro_rules! set_earlier {
+    ($($property:literal => $field:ident: $type:ty,)*) => {$(
+        pub(crate) fn $field(&self) -> Result<$type, QueryError> {
+            self.$field.ok_or_else(|| damaged_record("Release", $property))
+        }
+    )*};
 }
 
 impl Release {
-    fn of(record: Record) -> Self {
-        let state = record.text("state");
-        Self {
-            number: record.count("number"),
-            name: record.text("name"),
-            state: State::ALL
-                .into_iter()
-                .find(|known| known.name() == &*state)
-                .unwrap_or(State::Removed),
-            source: record.text("source"),
-            group: record.count("group"),
-            baseline: record.count("baseline"),
-            candidate: record.count("candidate"),
-            forked_at: Version(record.count("forkedAt")),
-            changed_at: Version(record.count("changedAt")),
-            rehearsed_at: Version(record.count("rehearsedAt")),
-            way: Way::named(&record.text("way")),
-            record,
-        }
+    set_earlier! {
+        "baseline" => baseline: u64,
+        "candidate" => candidate: u64,
+        "forkedAt" => forked_at: Version,
+        "changedAt" => changed_at: Version,
+        "rehearsedAt" => rehearsed_at: Version,
+        "from" => from: Version,
+        "to" => to: Version,
+    }
+
+    /// The names of the baseline and of the candidate.
+    pub(crate) fn forks(&self) -> [&str; 2] {
+        [&self.baseline_name, &self.candidate_name]
     }
 
     /// All releases, the latest first.
     pub(crate) fn all(records: &Records<'_>) -> Result<Vec<Self>, QueryError> {
-        let found = records.run(
+        records.read(
             "MATCH (r:Release) RETURN properties(r) ORDER BY r.number DESC",
             [],
-        )?;
-        Ok(found.into_iter().map(Self::of).collect())
+        )
     }
 
     /// The latest release that was not removed, of the graph of a group or with that graph as its candidate.
     pub(crate) fn latest(records: &Records<'_>, group: u64) -> Result<Option<Self>, QueryError> {
         let text = "MATCH (r:Release) WHERE $group IN [r.group, r.candidate] AND r.state <> 'removed' \
                     RETURN properties(r) ORDER BY r.number DESC LIMIT 1";
-        Ok(records
-            .run(text, [("group", int(group))])?
-            .pop()
-            .map(Self::of))
+        Ok(records.read(text, [("group", int(group))])?.pop())
     }
 
     /// Records a new release with the next number.
@@ -158,7 +190,7 @@ impl Release {
         let text = "OPTIONAL MATCH (old:Release) WITH count(old) + 1 AS number CREATE (r:Release) SET r = $fields, r.number = number \
                     SET r.candidateName = left(r.name, 44) + '-r' + number, r.baselineName = left(r.name, 44) + '-r' + number + '-base' \
                     RETURN properties(r)";
-        Self::only(records.run(text, [("fields", Value::map(fields))])?)
+        Self::only(records.read(text, [("fields", Value::map(fields))])?)
     }
 
     /// Sets fields, and returns the release with them.
@@ -168,7 +200,7 @@ impl Release {
         fields: &[Field],
     ) -> Result<Self, QueryError> {
         let text = "MATCH (r:Release {number: $number}) SET r += $fields RETURN properties(r)";
-        Self::only(records.run(
+        Self::only(records.read(
             text,
             [
                 ("number", int(self.number)),
@@ -177,25 +209,22 @@ impl Release {
         )?)
     }
 
-    fn only(mut found: Vec<Record>) -> Result<Self, QueryError> {
+    fn only(mut found: Vec<Self>) -> Result<Self, QueryError> {
         found
             .pop()
-            .map(Self::of)
             .ok_or_else(|| crate::refused("the record of the release is gone"))
     }
 
     /// The group of the graph that has the change once it is promoted.
-    pub(crate) fn serving_group(&self) -> u64 {
-        if self.way == Some(Way::Alias) {
-            self.candidate
-        } else {
-            self.group
+    pub(crate) fn serving_group(&self) -> Result<u64, QueryError> {
+        match self.way {
+            Some(Way::Alias) => self.candidate(),
+            _ => Ok(self.group),
         }
     }
 
-    /// Whether the graph that it changed has the settings of the candidate.
     pub(crate) fn has_settings(&self) -> bool {
-        self.record.value("hasSettings") == Value::Bool(true)
+        self.has_settings == Some(true)
     }
 
     /// How messages and commits call it.

@@ -113,8 +113,8 @@ impl Operator<'_, '_> {
         let (live, forks) = (
             self.target(release.group)?,
             [
-                self.target(release.baseline)?,
-                self.target(release.candidate)?,
+                self.target(release.baseline()?)?,
+                self.target(release.candidate()?)?,
             ],
         );
         let since = SystemTime(
@@ -131,13 +131,13 @@ impl Operator<'_, '_> {
         let footprint = Footprint::of(
             release,
             &forks[1].graph,
-            release.forked_at,
-            release.changed_at,
+            release.forked_at()?,
+            release.changed_at()?,
         )?;
         let has_other_plans = !(footprint.added.is_empty() && footprint.removed.is_empty());
         let (system, groups) = (
             self.database.system_graph(),
-            [release.group, release.baseline, release.candidate],
+            [release.group, release.baseline()?, release.candidate()?],
         );
         let policies = StoredPolicy::all_at(system, system.latest()).map_err(failed)?;
         let (users, mut tally) = (
@@ -229,7 +229,7 @@ impl Operator<'_, '_> {
         let options = RunOptions {
             as_of: request
                 .past
-                .filter(|past| request.is_repeatable() && *past <= release.forked_at)
+                .filter(|past| request.is_repeatable() && Some(*past) <= release.forked_at)
                 .map(AsOf::Version),
             valid_at: request.valid_at,
             now: Some(request.now),

@@ -16,8 +16,6 @@ use crate::settings::Settings;
 use crate::switch::freeze;
 use crate::{failed, int, refused};
 
-const FORKS: [&str; 2] = ["baselineName", "candidateName"];
-
 /// A step that was taken, with what the operator should know about it.
 pub(crate) type Taken = (Recorded, String);
 
@@ -57,9 +55,7 @@ impl Operator<'_, '_> {
         }
         let parts = change::parts(self.database, &target, script)?;
         match Release::latest(&self.database.records()?, group)? {
-            Some(open)
-                if open.state == State::Starting && &*open.record.text("change") == script =>
-            {
+            Some(open) if open.state == State::Starting && &*open.change == script => {
                 drop(self.discard(&open, "remove an interrupted start")?)
             }
             Some(open) if open.state.is_open() => {
@@ -98,7 +94,7 @@ impl Operator<'_, '_> {
                     } else {
                         ""
                     },
-                    release.record.text("candidateName")
+                    release.candidate_name
                 ),
             )),
             Err(error) => {
@@ -112,15 +108,14 @@ impl Operator<'_, '_> {
     }
 
     fn rehearse(&self, release: &Release, parts: &[Part]) -> Result<Recorded, QueryError> {
-        let fork = |parent: &str, field| {
-            let name = release.record.text(field);
+        let fork = |parent: &str, name: &str| {
             self.database
-                .fork_to_standby(parent, &name, self.author(String::new()))
+                .fork_to_standby(parent, name, self.author(String::new()))
                 .map_err(failed)?;
-            self.target(self.database.group_named(&name).map_err(failed)?.0)
+            self.target(self.database.group_named(name).map_err(failed)?.0)
         };
-        let candidate = fork(&self.target(release.group)?.name, "candidateName")?;
-        let baseline = fork(&candidate.name, "baselineName")?;
+        let candidate = fork(&self.target(release.group)?.name, &release.candidate_name)?;
+        let baseline = fork(&candidate.name, &release.baseline_name)?;
         let (forked_at, groups) = (baseline.graph.latest(), [baseline.group, candidate.group]);
         let fields = [
             ("baseline", int(baseline.group)),
@@ -165,7 +160,7 @@ impl Operator<'_, '_> {
         ];
         let step = format!(
             "rehearse the change with SHA-256 {}",
-            hex::encode(Sha256::digest(&*release.record.text("change")))
+            hex::encode(Sha256::digest(&*release.change))
         );
         let reason = format!("this graph is a fork for {}", release.title());
         self.record(release, &step, &fields, |records| {
@@ -200,7 +195,7 @@ impl Operator<'_, '_> {
         force: Option<&str>,
     ) -> Result<Taken, QueryError> {
         let release = self.rehearsed(group, &[State::Rehearsed, State::Promoting], "promoted")?;
-        let verdict = release.record.text("verdict");
+        let verdict = release.verdict.clone().unwrap_or_default();
         let forced = match (&*verdict, force) {
             (verdict, _) if verdict == Verdict::Pass.name() => String::new(),
             (_, Some(reason)) => format!(", by force: {reason}"),
@@ -228,15 +223,15 @@ impl Operator<'_, '_> {
                 )?
             }
         };
+        let forks = release.forks();
         let (recorded, remark, unused) = match switched {
             Ok(recorded) => (
                 recorded,
                 format!(
                     "`{}` now stands for graph `{}`",
-                    release.name,
-                    release.record.text("candidateName")
+                    release.name, release.candidate_name
                 ),
-                &FORKS[..1],
+                &forks[..1],
             ),
             Err(obstacle) if way == Some(Way::Alias) => {
                 return Err(refused(format!("{obstacle}; promote the release in place")));
@@ -247,16 +242,13 @@ impl Operator<'_, '_> {
                 (
                     recorded,
                     format!("the graph was changed in place, because {obstacle}"),
-                    &FORKS[..],
+                    &forks[..],
                 )
             }
         };
         Ok((
             recorded,
-            match unused
-                .iter()
-                .try_for_each(|fork| self.drop_fork(&release, fork))
-            {
+            match unused.iter().try_for_each(|fork| self.drop_fork(fork)) {
                 Ok(()) => remark,
                 Err(error) => format!(
                     "{remark}; a fork of the release is left for you to drop: {}",
@@ -288,7 +280,9 @@ impl Operator<'_, '_> {
             )));
         }
         if is_switched && release.state == State::RollingBack {
-            release = self.thaw(&release, release.candidate, State::Promoted)?.0;
+            release = self
+                .thaw(&release, release.candidate()?, State::Promoted)?
+                .0;
         }
         if !is_switched || way == Some(Way::InPlace) {
             return Ok((
@@ -330,9 +324,10 @@ impl Operator<'_, '_> {
     }
 
     fn discard(&self, release: &Release, step: &str) -> Result<Recorded, QueryError> {
-        FORKS
-            .iter()
-            .try_for_each(|fork| self.drop_fork(release, fork))?;
+        release
+            .forks()
+            .into_iter()
+            .try_for_each(|fork| self.drop_fork(fork))?;
         self.record(release, step, &[State::Removed.field()], |_| Ok(()))
     }
 }

@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
-use retrograph_server::Records;
+use retrograph_server::{GraphChange, Records};
 
 use crate::operator::{Operator, Recorded, Target};
 use crate::record::{Release, State, Way};
@@ -59,21 +59,21 @@ impl Operator<'_, '_> {
     ) -> Result<Switch, QueryError> {
         let (old, new, [before, after]) = (
             self.target(release.group)?,
-            self.target(release.candidate)?,
+            self.target(release.candidate()?)?,
             self.rehearsed_settings(release)?,
         );
         Ok(match is_forward {
             true => Switch {
                 from: old,
                 to: new,
-                version: release.forked_at,
+                version: release.forked_at()?,
                 settings: before,
                 is_forward,
             },
             false => Switch {
                 from: new,
                 to: old,
-                version: release.changed_at,
+                version: release.changed_at()?,
                 settings: after,
                 is_forward,
             },
@@ -93,25 +93,28 @@ impl Operator<'_, '_> {
                 "this member has stopped leading graph `{name}`; try again"
             ))
         })?;
-        let text = "RETURN {aliases: COUNT { (:Alias {group: $group, name: $alias}) }, \
-                    bound: COUNT { (:Hold {group: $group, state: 'active'}) } + COUNT { (:PsiOffer {group: $group}) }}";
-        let found = records.run(
+        let text = "MATCH (a:Alias {group: $group, name: $alias}) RETURN a {.name}";
+        let aliases = records.run(
             text,
             [("group", int(*group)), ("alias", (*release.name).into())],
         )?;
-        let has = |what| found.iter().any(|it| it.count(what) > 0);
+        let bound = self
+            .database
+            .objection(records, *group, GraphChange::Switch)?;
         let changed = Settings::read(records, *group, None)?.first_difference(&switch.settings);
         Ok(Some(match last.0.saturating_sub(switch.version.0) {
-            _ if !has("aliases") => format!("`{}` is not an alias of graph `{name}`", release.name),
+            _ if aliases.is_empty() => {
+                format!("`{}` is not an alias of graph `{name}`", release.name)
+            }
             1 => format!("a switch would lose 1 commit that graph `{name}` has had since"),
             lost @ 2.. => {
                 format!("a switch would lose {lost} commits that graph `{name}` has had since")
             }
-            _ if has("bound") => format!(
-                "graph `{name}` has a legal hold or an offer to a partner, which would stay behind"
-            ),
+            _ if let Some(bound) = bound => {
+                format!("graph `{name}` has {bound}, which would stay behind")
+            }
             _ if self.database.default_graph().as_ref() == Some(name)
-                || switch.is_forward && release.record.count("namedDirectly") > 0 =>
+                || switch.is_forward && release.named_directly > Some(0) =>
             {
                 format!(
                     "clients reach graph `{name}` by its own name, and would not follow the alias"

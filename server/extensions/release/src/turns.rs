@@ -63,12 +63,12 @@ pub fn thaw_abandoned(database: &Database) -> Result<(), QueryError> {
                 [State::Rehearsed.field(), ("way", Value::Null)],
             ),
             State::RollingBack => (
-                release.candidate,
+                release.candidate()?,
                 [State::Promoted.field(), Way::Alias.field()],
             ),
             _ => continue,
         };
-        let Some(_turn) = Turn::take(database, [release.group, release.candidate]) else {
+        let Some(_turn) = Turn::take(database, [release.group, release.candidate()?]) else {
             continue;
         };
         let activity = format!("{}: give up the interrupted switch", release.title());

@@ -202,8 +202,7 @@ impl Cluster {
                 self.database.note_region(member(id)?, region)
             }
             topic::REMOVE => {
-                // Older members do not say who wants it.
-                let (id, actor) = question.split_once(' ').unwrap_or((question, ""));
+                let (id, actor) = question.split_once(' ').ok_or("no actor")?;
                 self.database.remove_member(member(id)?, author(actor))
             }
             topic::DRAIN => {
@@ -283,11 +282,11 @@ impl Cluster {
             .to_string())
     }
 
-    /// Says which members are to hold a graph, if all know that there can be some.
+    /// Says which members are to hold a graph.
     fn order_move(&self, order: &str) -> Result<(), String> {
         let order: MoveOrder = serde_json::from_str(order).map_err(|error| error.to_string())?;
         let wanted: BTreeSet<_> = order.members.into_iter().map(MemberId).collect();
-        let (mut old, mut leaving) = (Vec::new(), Vec::new());
+        let mut leaving = Vec::new();
         let holders = self.database.holders().map_err(|error| chain(&error))?;
         let holders = holders.get(&*order.graph);
         let (up, voters) = (self.probe()?, self.voters().remove(&*order.graph));
@@ -313,11 +312,6 @@ impl Cluster {
                     true => Some(&own),
                     false => heard.get(&member.id).map(|heard| &heard.status),
                 };
-                if status.is_none_or(|status| status.led.is_none())
-                    && !(status.is_none() && self.database.has_moved_graphs())
-                {
-                    old.push(member.id.to_string());
-                }
                 // It has to be done with the copy that it had before it can get another.
                 let has_copy =
                     status.is_some_and(|status| status.graphs.contains_key(&order.graph));
@@ -333,22 +327,21 @@ impl Cluster {
                 }
             }
         }
-        if !old.is_empty() {
-            let old = old.join(", ");
-            return Err(format!(
-                "graphs can be moved once all members run this version; not heard of yet: {old}"
-            ));
-        }
         if !leaving.is_empty() {
             let leaving = leaving.join(", ");
             return Err(format!(
                 "the graph is still being moved away from {leaving}; try again in a moment"
             ));
         }
+        let _ordering = self.ordering_move.lock();
         let moved = self
             .database
             .move_graph_by(&order.graph, &wanted, author(&order.actor));
-        moved.map_err(|error| chain(&error))
+        moved.map_err(|error| chain(&error))?;
+        let recorded = self.record_new_move(&order.graph, &order.actor);
+        recorded.map_err(|cause| {
+            format!("the graph is being moved, but no job shows the move: {cause}")
+        })
     }
 }
 

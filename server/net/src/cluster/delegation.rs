@@ -111,12 +111,6 @@ impl Cluster {
     /// Whether this member would lead graphs by delegation.
     pub(super) fn accepts_delegations(&self) -> bool {
         let is_stopping = self.bolt.get().is_some_and(|(_, stop)| *stop.borrow());
-        let has_older_member = || {
-            self.heard
-                .lock()
-                .values()
-                .any(|heard| heard.is_up && heard.status.delegated.is_none())
-        };
         let is_drained = || {
             self.database
                 .drained_members()
@@ -124,7 +118,6 @@ impl Cluster {
         };
         self.balances.load(Ordering::Relaxed)
             && !is_stopping
-            && !has_older_member()
             && !self.has_wrong_clock.load(Ordering::Relaxed)
             && !self.database.is_out_of_touch()
             && !is_drained()
@@ -140,7 +133,6 @@ impl Cluster {
                     .status
                     .delegated
                     .iter()
-                    .flatten()
                     .map(|group| (GroupId(*group), *member)),
             );
             is_recalled_by_nobody |= leader == Some(*member) && !heard.status.accepts_delegations;

@@ -44,7 +44,7 @@ impl Cluster {
     }
 
     /// The imports that the other members run now, and whether each is cancelled. On a thread that may wait.
-    pub(crate) fn imports_elsewhere(&self) -> Result<BTreeMap<String, bool>, String> {
+    pub(super) fn imports_elsewhere(&self) -> Result<BTreeMap<String, bool>, String> {
         self.probe()?;
         let heard = self.heard.lock();
         Ok(heard
@@ -60,12 +60,7 @@ impl Cluster {
         for heard in self.heard.lock().values().filter(|heard| heard.is_up) {
             for (graph, ids) in &heard.status.voters {
                 let ids = ids.iter().copied().map(MemberId).collect();
-                match heard
-                    .status
-                    .led
-                    .as_ref()
-                    .is_some_and(|led| led.contains(graph))
-                {
+                match heard.status.led.contains(graph) {
                     true => drop(voters.insert(graph.as_str().into(), ids)),
                     false => drop(voters.entry(graph.as_str().into()).or_insert(ids)),
                 }

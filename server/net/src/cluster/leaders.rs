@@ -69,10 +69,7 @@ impl Cluster {
     /// The members that said lately that they lead a graph. There may be two for a moment.
     fn leaders_elsewhere(&self, name: &str) -> impl Iterator<Item = MemberId> {
         let heard = self.heard.lock();
-        let leads = |heard: &Heard| {
-            let led = heard.status.led.as_ref();
-            heard.is_up && led.is_some_and(|led| led.contains(name))
-        };
+        let leads = |heard: &Heard| heard.is_up && heard.status.led.contains(name);
         let leaders = heard.iter().filter(|(_, heard)| leads(heard));
         leaders.map(|(id, _)| *id).collect::<Vec<_>>().into_iter()
     }

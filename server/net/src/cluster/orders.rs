@@ -66,14 +66,8 @@ impl Cluster {
         if !is_forced {
             self.check_removal(member)?;
         }
-        let removed = self.ask_leader(topic::REMOVE, format!("{member} {actor}"));
-        match removed {
-            // A leader of an older version takes the member alone, and the rest for a part of its name.
-            Err(reason) if reason.ends_with("is no member") => {
-                self.ask_leader(topic::REMOVE, member.to_string()).map(drop)
-            }
-            removed => removed.map(drop),
-        }
+        self.ask_leader(topic::REMOVE, format!("{member} {actor}"))
+            .map(drop)
     }
 
     /// Has a member do without clients, or have some again, as somebody wants it.

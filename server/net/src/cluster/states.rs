@@ -192,7 +192,7 @@ fn copies(
         .collect();
     if let Some(status) = status {
         for (name, version) in &status.graphs {
-            let told = || status.led.as_ref().is_some_and(|led| led.contains(name));
+            let told = || status.led.contains(name);
             let copy = GraphCopy {
                 version: Some(*version),
                 is_led: leads(name).unwrap_or_else(told),

@@ -1,6 +1,5 @@
 //! What the services share: the database, what is open and running, and threads to work on.
 
-use std::collections::BTreeMap;
 use std::collections::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -44,8 +43,6 @@ pub struct Parts {
     /// How many queries there have been.
     queries: AtomicU64,
     pub transactions: Open,
-    /// Imports that run, by the names of their jobs: whose they are, and what ends them.
-    pub imports: Mutex<HashMap<String, (Arc<str>, CancelToken)>>,
     pub feeds: Feeds,
     pub feed_turns: FeedTurns,
 }
@@ -98,7 +95,6 @@ impl Api {
             running: Mutex::default(),
             queries: AtomicU64::new(0),
             transactions: Open::default(),
-            imports: Mutex::default(),
             feeds: Feeds::default(),
             feed_turns: FeedTurns::default(),
         }))
@@ -246,15 +242,6 @@ impl Api {
             .run(scope, text, parameters, options, false, &mut rows)
             .map_err(|error| status::of_query(&error, text))?;
         Ok(rows.rows)
-    }
-
-    /// The imports that run here, by their ids, and whether each is cancelled.
-    pub fn running_imports(&self) -> BTreeMap<String, bool> {
-        self.imports
-            .lock()
-            .iter()
-            .map(|(id, (_, cancel))| (id.clone(), cancel.is_cancelled()))
-            .collect()
     }
 }
 

@@ -1,4 +1,4 @@
-//! The manifest of a job as a stream: its steps while they are taken, then a tree head and their proofs.
+//! The manifest of a job as a stream: its steps while they are taken, with their proofs either at once or at the end.
 //!
 //! Each look at the job is a statement, so whether its reader may still read is asked each time.
 
@@ -15,19 +15,19 @@ use tonic::{Response, Status};
 use super::api::Api;
 use super::caller::Call;
 use super::responses::{RequestStream, ResponseSender, pair};
-use super::services::jobs::{name_of, not_found, number, parts};
+use super::services::jobs::{JobId, not_found, number};
 use super::services::schema::text;
 use super::services::time::{given, integer};
 
 /// How often a job is looked at.
 const PERIOD: Duration = Duration::from_millis(250);
 
-const STEPS: &str = "CALL graph.manifest($job, $kind, $from) YIELD leaf, entry, proof, head RETURN leaf, entry, proof, head";
-
 /// A job that is followed, and how far.
 struct Followed {
     call: Call,
     id: String,
+    /// Whether each step is proven when it is told, and not at the end.
+    proves_each_step: bool,
     /// How many steps were told.
     told: usize,
     /// The last of them, unless it is a commit.
@@ -61,45 +61,65 @@ impl Followed {
     /// Whether steps are still to be expected.
     fn runs(&self, api: &Api, kind: JobKind) -> bool {
         match kind {
-            JobKind::Import => api.imports.lock().contains_key(&self.id),
+            // It is listed only after its first commit.
+            JobKind::Import if api.shared.database.running_imports().contains_key(&self.id) => true,
             // The server goes on with it, and states its end a moment after the index answers.
             JobKind::IndexBuild if self.told > 0 => self.last.as_ref().is_some_and(is_unfinished),
-            _ => api
-                .job(&self.call, &self.id)
-                .is_ok_and(|job| matches!(job.state(), JobState::Running | JobState::Stalled)),
+            _ => api.job(&self.call, &self.id).is_ok_and(|job| {
+                matches!(
+                    job.state(),
+                    JobState::Running | JobState::Stalled | JobState::Ending
+                )
+            }),
         }
     }
 
     /// The next parts, and whether they are the last.
     fn next(&mut self, api: &Api) -> Result<(Vec<Part>, bool), Status> {
-        let found = parts(&self.id).filter(|(kind, _, _)| *kind != JobKind::Transaction);
-        let (kind, graph, job) = found.ok_or_else(|| not_found(&self.id))?;
-        let reading = api.reading(&self.call, graph)?;
-        let runs = self.runs(api, kind);
+        let id = JobId::parse(&self.id)?;
+        let procedure = match id.kind {
+            JobKind::Transaction => return Err(not_found(&self.id)),
+            JobKind::Server => "job.manifest",
+            _ => "graph.manifest",
+        };
+        let reading = api.reading(&self.call, id.graph)?;
+        let runs = self.runs(api, id.kind);
         // Another index may get the name meanwhile.
-        let job = self.last.as_ref().map_or(job, |last| &last.job);
-        // At the end all steps are proven by one tree head.
-        let skipped = if runs { self.told } else { 0 };
+        let job = self.last.as_ref().map_or(id.name, |last| &last.job);
+        // Proofs at the end lead to one tree head, so all steps are read again.
+        let skipped = if runs || self.proves_each_step {
+            self.told
+        } else {
+            0
+        };
         let parameters = given([
             ("job", job.into()),
-            ("kind", name_of(kind).into()),
+            ("kind", id.kind_name.into()),
             ("from", integer(skipped as u64 + 1)),
         ]);
-        let rows = api.rows(&reading.target, &reading.options, STEPS, &parameters)?;
-        let mut found = Vec::new();
+        let statement =
+            format!("CALL {procedure}($job, $kind, $from) YIELD leaf, entry, proof, head");
+        let rows = api.rows(&reading.target, &reading.options, &statement, &parameters)?;
+        let head = rows.first().map(|row| Part::TreeHead(text(row, 3)));
+        let mut found = Vec::from_iter(head.clone().filter(|_| self.proves_each_step));
         for row in rows.iter().skip(self.told - skipped) {
             let entry = row.get(1).map(bytes).unwrap_or_default();
             self.last = JobStep::decode(&entry);
             self.told += 1;
             let leaf = number(row, 0).unwrap_or_default();
             found.push(Part::Step(v1::ManifestStep { leaf, entry }));
+            found.extend(self.proves_each_step.then(|| proof(row)));
         }
-        if runs || self.runs(api, kind) {
+        if runs || self.runs(api, id.kind) {
             return Ok((found, false));
         }
-        let head = rows.first().ok_or_else(|| not_found(&self.id))?;
-        found.push(Part::TreeHead(text(head, 3)));
-        found.extend(rows.iter().map(|row| proof(row)));
+        if self.told == 0 {
+            return Err(not_found(&self.id));
+        }
+        if !self.proves_each_step {
+            found.extend(head);
+            found.extend(rows.iter().map(|row| proof(row)));
+        }
         Ok((found, true))
     }
 }
@@ -109,7 +129,7 @@ impl Api {
     pub fn manifest(
         self: Arc<Self>,
         call: Call,
-        id: String,
+        request: v1::FollowJobRequest,
     ) -> Response<RequestStream<v1::FollowJobResponse>> {
         let (responses, stream) = pair(
             &call.session.caller.connection,
@@ -119,7 +139,8 @@ impl Api {
         );
         let job = Followed {
             call,
-            id,
+            id: request.job_id,
+            proves_each_step: request.prove_each_step,
             told: 0,
             last: None,
         };

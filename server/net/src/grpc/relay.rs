@@ -25,7 +25,7 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::api::{self, Api};
-use super::services::jobs;
+use super::services::jobs::JobId;
 use super::{forwarded_answer, limits, status};
 use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
 use crate::cluster::uses_projections;
@@ -383,11 +383,7 @@ impl Method {
             }
             Self::Job => {
                 let id = AboutId::decode(message).ok()?.id;
-                jobs::parts(&id)
-                    .map(|(_, graph, _)| graph)
-                    .filter(|graph| !graph.is_empty())
-                    .unwrap_or("system")
-                    .to_owned()
+                JobId::parse(&id).map_or("system", |id| id.graph).to_owned()
             }
             _ => "system".to_owned(),
         };

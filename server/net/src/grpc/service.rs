@@ -1,6 +1,5 @@
 //! gRPC on a listener of the server.
 
-use std::collections::BTreeMap;
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::future::Future;
@@ -136,11 +135,6 @@ struct Connection {
 const OPEN_TO_ALL: &str = <HealthServer<HealthService> as NamedService>::NAME;
 
 impl Service {
-    /// The imports that run here, by their ids, and whether each is cancelled.
-    pub(crate) fn running_imports(&self) -> BTreeMap<String, bool> {
-        self.api.running_imports()
-    }
-
     /// The services on the graphs of a server.
     pub(crate) fn new(shared: Arc<Shared>, options: Options) -> Self {
         let bytes_max = options.message_bytes_max;

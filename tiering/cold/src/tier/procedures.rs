@@ -151,7 +151,9 @@ fn run(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
     let cancel = (call.context.ending)().cancel.unwrap_or_default();
     let mut outcome = Err(TierError::Stopped);
     (call.context.wait)(&mut || {
-        outcome = tiering.run(&policy, &graph, &|| !cancel.is_cancelled())
+        outcome = tiering.run(&policy, &graph, Some(&call.context.caller.actor), &|| {
+            !cancel.is_cancelled()
+        })
     })?;
     let Moved { files, rows, bytes } = outcome.map_err(failed)?;
     Ok(vec![

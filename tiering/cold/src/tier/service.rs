@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use retrograph_errors::chain;
-use retrograph_extension::{Extension, Registry, Schedule};
+use retrograph_extension::{Extension, JobKind, JobStart, Registry, Schedule};
 use retrograph_graph::cold::Tiers;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::{CommitError, Graph};
@@ -44,6 +44,7 @@ pub struct Tiering {
     database: Weak<Database>,
     store: Arc<ColdStore>,
     delete_after: Duration,
+    jobs: JobKind,
     /// Held while files are written or tidied.
     working: Mutex<()>,
     /// By the name of the graph.
@@ -59,6 +60,7 @@ impl Tiering {
             database: Arc::downgrade(database),
             store: Arc::new(store),
             delete_after,
+            jobs: registry.job_kind("tier"),
             working: Mutex::default(),
             work: Mutex::default(),
         });
@@ -67,16 +69,27 @@ impl Tiering {
         tiering
     }
 
-    /// Moves all history of a graph that is older than its hot period, merges small files, and tidies the store.
+    /// Moves all history of a graph that is older than its hot period, merges small files, and tidies the store. The work is
+    /// a job of the `actor`, or of the server, and counts the rows that it writes.
     pub(super) fn run(
         &self,
         policy: &TierPolicy,
         graph: &Arc<Graph>,
+        actor: Option<&str>,
         go_on: &dyn Fn() -> bool,
     ) -> Result<Moved, TierError> {
         if !graph.is_leading() {
             return Err(CommitError::NotLeading.into());
         }
+        let is_due = due(policy, graph)?.is_some_and(|until| until > graph.tiers().boundary);
+        let job = self.jobs.begin(JobStart {
+            graph: Some(&policy.graph),
+            subject: policy.store.as_deref().unwrap_or_default(),
+            actor,
+            is_routine: actor.is_none() && !is_due,
+            ..JobStart::default()
+        });
+        let go_on = &|| go_on() && !job.cancel_token().is_cancelled();
         let _working = self.working.lock();
         let note = |change: &dyn Fn(&mut Work)| {
             change(
@@ -86,7 +99,8 @@ impl Tiering {
                     .or_default(),
             )
         };
-        let told = |moved| {
+        let told = |moved: Moved| {
+            job.counter().reach(moved.rows);
             note(&|work| work.moving = Some(moved));
             go_on()
         };
@@ -97,6 +111,15 @@ impl Tiering {
             graph.sweep(go_on)?;
             Ok(moved)
         });
+        job.end(outcome.as_ref().map_err(|error| chain(error)).map(|moved| {
+            job.counter().reach(moved.rows);
+            format!(
+                "the history up to version {} is cold; {} files with {} bytes were written",
+                graph.tiers().boundary.0,
+                moved.files,
+                moved.bytes
+            )
+        }));
         if outcome.is_err() {
             self.store.reconnect();
         }
@@ -164,7 +187,7 @@ impl Tiering {
                     graph => graph?,
                 };
                 (graph.is_leading() && self.has_work(policy, &graph)?)
-                    .then(|| self.run(policy, &graph, go_on))
+                    .then(|| self.run(policy, &graph, None, go_on))
                     .transpose()
             };
             match work() {

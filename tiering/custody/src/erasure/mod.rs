@@ -6,10 +6,12 @@
 //! ```
 //!
 //! An erasure is `deferred` while a hold covers it. It is `erased` once `system` orders its keys destroyed, from when on no
-//! member reads the values. It is `final` once no member and no backup of the keyring has these keys.
+//! member reads the values. It is `final` once no member and no backup of the keyring has these keys. An
+//! erasure that is withdrawn while it is deferred is `cancelled`.
 //!
-//! The state `partial` is not stored. It is shown in place of the last two if something [remains] that gives a value back.
+//! The state `partial` is not stored. It is shown in place of `erased` and `final` if something [remains] that gives a value back.
 
+pub(crate) mod job;
 mod moved;
 mod procedures;
 mod reach;
@@ -57,7 +59,9 @@ fn remains(erasure: &Record) -> BTreeSet<String> {
 /// The state of an erasure as it is shown and signed.
 fn state(erasure: &Record) -> Arc<str> {
     match erasure.text("state") {
-        state if &*state != "deferred" && !remains(erasure).is_empty() => "partial".into(),
+        state if matches!(&*state, "erased" | "final") && !remains(erasure).is_empty() => {
+            "partial".into()
+        }
         state => state,
     }
 }

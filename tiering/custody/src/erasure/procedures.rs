@@ -12,7 +12,7 @@ use retrograph_keyring::KeyRange;
 use retrograph_server::{Database, Record, generation_domain, text_domain};
 
 use super::reach::Reach;
-use super::{carry_out, obstacles, record, remains, state};
+use super::{carry_out, job, obstacles, record, remains, state};
 use crate::procedure::{Call, Declared, failed, int, list_of, new_id, now, refused, texts_type};
 use crate::{elements, holds, keyring, texts};
 
@@ -56,7 +56,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
         Declared {
             name: "erasure.list",
             needs: Needs::LOGIN,
-            description: "The erasures, the latest first. Each is `deferred` by a hold, `erased`, `final`, or `partial` if a value stays readable somewhere.",
+            description: "The erasures, the latest first. Each is `deferred` by a hold, `cancelled`, `erased`, `final`, or `partial` if a value stays readable somewhere.",
             parameters: Vec::new(),
             required: 0,
             results: columns(),
@@ -102,6 +102,7 @@ fn waits_for(
     trouble: Option<String>,
 ) -> Result<Vec<String>, QueryError> {
     let mut all = match &*erasure.text("state") {
+        "cancelled" => return Ok(Vec::new()),
         "final" => Vec::new(),
         "erased" => vec![trouble.unwrap_or_else(|| {
             "a member or the backup of the keyring; see `retrograph keyring status`".to_owned()
@@ -265,6 +266,9 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         )?;
         carry_out(database, records, &erasure)
     })?;
+    // A step that cannot be stated now is stated by the upkeep, and must not make the erasure look refused.
+    let record_job = |erasure| drop(job::record(database, erasure, &by.actor));
+    record_job(&erasure);
     drop(changing);
     let mut trouble = None;
     if is_erased {
@@ -277,6 +281,7 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         "MATCH (e:Erasure {id: $id}) RETURN properties(e)",
         [("id", erasure.value("id"))],
     )?;
+    stored.iter().for_each(record_job);
     stored
         .iter()
         .map(|erasure| row(database, erasure, trouble.clone()))

@@ -9,6 +9,7 @@ use retrograph_engine::{Needs, Parameters, QueryError};
 use retrograph_escrow::{Envelope, PublicKey, SHARE_BYTES};
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Entry, ForUsers, Principal, Record, Records, Rows};
+use retrograph_server::{Field, datetime};
 
 use super::{TAKING_PART, bytes, public_key, receipted, step};
 use crate::OMBUDSPERSON;
@@ -173,7 +174,7 @@ impl Release {
     }
 
     fn recipient(&self) -> Result<PublicKey, QueryError> {
-        match self.approval.details.get("key") {
+        match self.approval.details()?.get("key") {
             Some(Value::Bytes(key)) => key[..].try_into().map(PublicKey).map_err(failed),
             _ => Err(refused("the request names no key")),
         }
@@ -232,20 +233,16 @@ fn requests(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         else {
             continue;
         };
-        let Approval {
-            id,
-            state,
-            subject,
-            record,
-            ..
-        } = &release.approval;
-        let mut row = Vec::from([id, state, subject].map(|text| Value::String(Arc::clone(text))));
+        let approval = &release.approval;
+        let mut row =
+            Vec::from([&approval.id, &approval.state(), &approval.subject].map(Field::to_value));
         row.push(release.deposit.value("description"));
-        row.extend(["requesterName", "reason", "approverName"].map(|key| record.value(key)));
+        row.extend([&approval.requester_name, &approval.reason].map(Field::to_value));
+        row.push(approval.approver_name.to_value());
         row.extend([
             Value::string(release.recipient()?.fingerprint()),
             list_of(release.missing()),
-            record.datetime("expires"),
+            datetime(approval.expires),
         ]);
         rows.push(row);
     }

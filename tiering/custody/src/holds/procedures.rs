@@ -377,7 +377,7 @@ fn release(
     let last = Approval::all(&call.directory.records()?, RELEASE)?
         .into_iter()
         .find(|it| *it.subject == *id && it.requester == user.id);
-    let last = last.map(|it| (it.id, it.state));
+    let last = last.map(|it| (Arc::clone(&it.id), it.state()));
     let approval = match (last, call.arguments.value(1).is_null()) {
         (Some((approval, state)), _) if &*state == "pending" => approval.to_string(),
         (Some((approval, state)), true) => {

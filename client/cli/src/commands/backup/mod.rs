@@ -47,6 +47,7 @@ pub fn run(
                 url: name_of(location)?,
                 graphs: graphs.clone(),
                 is_partial: *partial,
+                actor: None,
             };
             let graphs = create(&place(server), location, &request, repository)?;
             print(
@@ -160,15 +161,10 @@ fn create(
         }
         (Place::There(server), _) => {
             refuse_key(access)?;
-            // Older servers know only the first argument.
             let graphs =
                 Vec::from_iter(request.graphs.iter().map(|graph| literal(graph))).join(", ");
-            let more = match (request.is_partial, graphs.is_empty()) {
-                (false, true) => String::new(),
-                (true, true) => ", true".to_owned(),
-                (is_partial, false) => format!(", {is_partial}, [{graphs}]"),
-            };
-            let call = format!("CALL backup.create({}{more})", literal(&request.url));
+            let (url, is_partial) = (literal(&request.url), request.is_partial);
+            let call = format!("CALL backup.create({url}, {is_partial}, [{graphs}])");
             let rows = watch::there(
                 &Connection::open(server)?,
                 watch::Work::Backup,

@@ -18,7 +18,7 @@ use retrograph_ingest::export::{
     export_times,
 };
 use retrograph_ingest::schema;
-use retrograph_server::JobKind;
+use retrograph_server::job_kinds;
 
 use super::job_file::{JobFile, Order};
 use crate::args::{ExportArguments, ExportFormat};
@@ -149,7 +149,7 @@ fn begin(
     let mut session = session()?;
     session.use_graph(&arguments.graph)?;
     let order = Order {
-        kind: JobKind::Export,
+        kind: job_kinds::EXPORT,
         name,
         subject: &subject,
         version,

@@ -145,6 +145,15 @@ pub(super) fn holds(procedures: &Procedures) -> Option<Listing> {
     })
 }
 
+/// `SHOW JOBS`.
+pub(super) fn jobs(procedures: &Procedures) -> Option<Listing> {
+    Some(Listing {
+        procedure: Arc::clone(procedures.get("job.list")?),
+        shown: usize::MAX,
+        hidden: &["steps", "done", "total", "lastVersion", "remark"],
+    })
+}
+
 /// `SHOW VIEWS`.
 pub(super) fn views(procedures: &Procedures) -> Option<Listing> {
     Some(Listing {

@@ -75,6 +75,7 @@ pub(crate) fn listing(subject: &ShowSubject, procedures: &Procedures) -> Option<
         ShowSubject::Policies => administration::policies(procedures)?,
         ShowSubject::Budgets => administration::budgets(procedures)?,
         ShowSubject::Holds => administration::holds(procedures)?,
+        ShowSubject::Jobs => administration::jobs(procedures)?,
         ShowSubject::Views => administration::views(procedures)?,
         ShowSubject::CurrentUser => {
             administration::current_user(procedures).unwrap_or_else(server::current_user)

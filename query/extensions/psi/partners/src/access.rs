@@ -23,13 +23,10 @@ pub(crate) fn permitted(
     let tenant = UserAuthorizer::new(user, directory, EVERY_GRAPH.into())
         .principal()?
         .tenant;
-    let offer = Offer::visible(&records, name, |offer| offer.partner() == tenant)?;
+    let offer = Offer::visible(&records, name, |offer| offer.partner == tenant)?;
     require_flag(&records, &tenant)?;
     let source = Source::of(directory, offer).map_err(|error| withhold(name, error))?;
-    require_flag(
-        &records,
-        &directory.tenant_of(&source.offer.0.text("graph"))?,
-    )?;
+    require_flag(&records, &directory.tenant_of(&source.offer.graph)?)?;
     Ok(source)
 }
 
@@ -77,6 +74,6 @@ pub(crate) fn oversees(call: &Call<'_, '_>, caller: &Principal, tenant: &str) ->
 
 /// Whether the caller oversees the tenant that owns the graph of an offer.
 pub(crate) fn oversees_offer(call: &Call<'_, '_>, caller: &Principal, offer: &Offer) -> bool {
-    let owner = call.directory.tenant_of(&offer.0.text("graph"));
+    let owner = call.directory.tenant_of(&offer.graph);
     owner.is_ok_and(|owner| oversees(call, caller, &owner))
 }

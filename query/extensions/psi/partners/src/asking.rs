@@ -12,6 +12,7 @@ use retrograph_psi::{Question, Reply, Signed, Statement as _};
 
 use crate::access::require_flag;
 use crate::history::{self, ASKER, COMPLETE};
+use crate::history::{Asked, RunRecord};
 use crate::{invalid, refused, sign};
 
 const TAKING_PART: Needs = Needs::new(Right::Login, Effect::Administration);
@@ -70,18 +71,15 @@ fn begin(call: &Call<'_, '_>) -> Result<String, QueryError> {
             [&user.tenant, &owner]
                 .into_iter()
                 .try_for_each(|tenant| require_flag(records, tenant))?;
-            match history::find(records, ASKER, id)? {
-                Some(run) => history::require_same(&run, &signed, &user),
+            match history::find::<Asked>(records, ASKER, id)? {
+                Some((run, _)) => run.require_same(&signed, &user),
                 None => {
-                    let more = [
-                        ("peer", peer.as_str().into()),
-                        ("graph", graph.as_str().into()),
-                    ];
-                    history::write(
+                    let run = RunRecord::open(ASKER, &signed, &user, &peer, MachineClock.now());
+                    run.save(
                         records,
-                        ASKER,
-                        id,
-                        history::opened(&signed, &user, MachineClock.now(), more),
+                        &Asked {
+                            graph: graph.as_str().into(),
+                        },
                     )
                 }
             }
@@ -101,18 +99,22 @@ fn finish(call: &Call<'_, '_>) -> Result<Vec<u8>, QueryError> {
             .wrong(2, "the bytes of a receipt, followed by a number of matches"));
     };
     let run = history::find(&call.directory.records()?, ASKER, &id)?;
-    let run = run.filter(|run| {
-        run.text("user") == user.id && *run.text("question") == *reply.statement.question
-    });
     let run =
+        run.filter(|(run, _)| run.user == user.id && *run.question == *reply.statement.question);
+    let (run, Asked { graph }) =
         run.ok_or_else(|| refused("you have begun no run with this id that the reply answers"))?;
-    let [mode, offer, peer, graph, question] =
-        ["mode", "offer", "peer", "graph", "question"].map(|key| run.text(key));
+    let RunRecord {
+        mode,
+        offer,
+        peer,
+        question,
+        ..
+    } = &run;
     let activity = format!(
         "PSI run {id} is {COMPLETE}: {mode} of {} elements from graph `{graph}` by tenant `{}` in offer `{offer}` of {peer}; \
          the client reports {matches} matches; question {question}; reply {} signed by {}; responder's receipt {}",
-        run.count("elements"),
-        run.text("tenant"),
+        run.elements,
+        run.tenant,
         reply.digest,
         reply.key,
         sha256(theirs)
@@ -125,7 +127,7 @@ fn finish(call: &Call<'_, '_>) -> Result<Vec<u8>, QueryError> {
                 ("reply", reply.digest.as_str().into()),
                 ("finished", Value::Int(MachineClock.now().0)),
             ];
-            history::write(records, ASKER, &id, Value::map(fields))
+            history::update(records, ASKER, &id, Value::map(fields))
         })?;
     history::receipt(call.directory, version)
 }

@@ -50,7 +50,7 @@ pub(crate) fn entries(has_tls: bool) -> Vec<Entry> {
                 .chain([sign_off(&records, &offer)?]);
             rows.extend(checks.map(|(name, status, evidence)| {
                 vec![
-                    Value::String(offer.name()),
+                    Value::String(offer.name.clone()),
                     name.into(),
                     status.into(),
                     Value::string(evidence),
@@ -86,7 +86,7 @@ pub(crate) fn entries(has_tls: bool) -> Vec<Entry> {
                         .into_iter()
                         .map(detail),
                 ),
-                tenant: &call.directory.tenant_of(&offer.0.text("graph"))?,
+                tenant: &call.directory.tenant_of(&offer.graph)?,
                 role: &call.arguments.text(1)?,
                 reason: &reason(&call.arguments, 2)?,
                 expires: None,
@@ -99,7 +99,7 @@ pub(crate) fn entries(has_tls: bool) -> Vec<Entry> {
 
 /// A sign-off holds for one revision of an offer.
 fn subject(offer: &Offer) -> String {
-    format!("{}/{}", offer.name(), offer.revision())
+    format!("{}/{}", offer.name, offer.revision)
 }
 
 fn checks(
@@ -108,10 +108,9 @@ fn checks(
     offer: &Offer,
     has_tls: bool,
 ) -> Result<Vec<Check>, QueryError> {
-    let listed = |key| offer.0.texts(key).join(", ");
     let (graph, modes, quota) = (
-        offer.0.text("graph"),
-        listed("modes"),
+        &offer.graph,
+        offer.modes.join(", "),
         Quota::of(offer, MachineClock.now()),
     );
     let mut checks = vec![
@@ -123,9 +122,9 @@ fn checks(
                 "the server has no TLS certificate".to_owned(),
             ),
         },
-        flag(records, "owner's flag", &call.directory.tenant_of(&graph)?)?,
-        flag(records, "partner's flag", &offer.partner())?,
-        match listed("partnerKeys") {
+        flag(records, "owner's flag", &call.directory.tenant_of(graph)?)?,
+        flag(records, "partner's flag", &offer.partner)?,
+        match offer.partner_keys.join(", ") {
             keys if keys.is_empty() => (
                 "partner's keys",
                 REVIEW,
@@ -136,8 +135,8 @@ fn checks(
     ];
     checks.extend(source(call, offer));
     checks.extend([
-        ("normalisation", OK, offer.0.text("normalize").to_string()),
-        match listed("metadata") {
+        ("normalisation", OK, offer.normalize.to_string()),
+        match offer.metadata.join(", ") {
             columns if columns.is_empty() => ("metadata", OK, "none".to_owned()),
             columns => ("metadata", REVIEW, format!("each match reveals {columns}")),
         },
@@ -150,12 +149,12 @@ fn checks(
             REVIEW,
             format!(
                 "{} elements for the period `{}`, of which {} are used; the partner can test that many guesses",
-                offer.0.count("quota"),
-                offer.0.text("period"),
+                offer.quota,
+                offer.period,
                 quota.used
             ),
         ),
-        ("key lifetime", OK, format!("{} hours", offer.0.count("keyHours"))),
+        ("key lifetime", OK, format!("{} hours", offer.key_hours)),
         runs(records, offer)?,
     ]);
     Ok(checks)
@@ -167,10 +166,9 @@ fn flag(records: &Records<'_>, name: &'static str, tenant: &str) -> Result<Check
     };
     let set = format!(
         "switched on for `{tenant}` by {} ({})",
-        flag.text("userName"),
-        flag.text("reason")
+        flag.user, flag.reason
     );
-    Ok(match flag.time("until") {
+    Ok(match flag.until {
         Some(until) => (name, OK, format!("{set}, until {}", until.datetime())),
         None => (name, REVIEW, format!("{set}, without an end date")),
     })
@@ -185,11 +183,7 @@ fn source(call: &Call<'_, '_>, offer: &Offer) -> Vec<Check> {
             .read(directory, None, (call.context.ending)().cancel)
             .map(|_| source)
     });
-    let set = format!(
-        "on graph `{}`: {}",
-        offer.0.text("graph"),
-        offer.0.text("query")
-    );
+    let set = format!("on graph `{}`: {}", offer.graph, offer.query);
     match source {
         Err(error) => vec![("set", FAIL, format!("{error}; {set}"))],
         Ok(source) => {
@@ -234,17 +228,19 @@ fn runs(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
 
 fn sign_off(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
     let requests = decisions(records, SIGN_OFF, &subject(offer))?;
-    let decided = requests
-        .iter()
-        .find(|request| request.time("decided").is_some());
+    let decided = requests.iter().find_map(|request| {
+        Some((
+            request,
+            request.decided?.datetime(),
+            request.approver_name.as_ref()?,
+        ))
+    });
     Ok(match (decided, requests.first()) {
-        (Some(request), _) => {
-            let [state, approver, id] =
-                ["state", "approverName", "id"].map(|key| request.text(key));
-            let when = request.time("decided").unwrap_or_default().datetime();
+        (Some((request, when, approver)), _) => {
+            let (state, id) = (&*request.recorded_state, &request.id);
             (
                 "sign-off",
-                if &*state == "approved" { OK } else { FAIL },
+                if state == "approved" { OK } else { FAIL },
                 format!("{state} by {approver} at {when}, as approval {id}"),
             )
         }
@@ -253,8 +249,7 @@ fn sign_off(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
             FAIL,
             format!(
                 "request {} to the role `{}` is not decided",
-                request.text("id"),
-                request.text("role")
+                request.id, request.role
             ),
         ),
         (None, None) => (

@@ -1,5 +1,8 @@
 //! The records of runs on either side, their listing and their receipts.
 
+use retrograph_server::{Field, SystemRecord, datetime, record};
+use std::sync::Arc;
+
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
@@ -10,7 +13,7 @@ use retrograph_identity::{Call, Directory, Entry, ForUsers, Principal, Record, R
 use retrograph_psi::{Question, Signed};
 
 use crate::access::oversees;
-use crate::{failure, refused, stored};
+use crate::{failure, refused};
 
 /// The sides. A run between two tenants of one cluster has a record for each.
 pub(crate) const ASKER: &str = "asker";
@@ -21,66 +24,126 @@ pub(crate) const OPEN: &str = "open";
 pub(crate) const STOPPED: &str = "stopped";
 pub(crate) const COMPLETE: &str = "complete";
 
-pub(crate) fn find(
+record! {
+    /// A run as one side knows it.
+    pub(crate) struct RunRecord: "PsiRun" {
+        "id" => id: Arc<str>,
+        "side" => side: Arc<str>,
+        "state" => state: Arc<str>,
+        "offer" => offer: Arc<str>,
+        "mode" => mode: Arc<str>,
+        "elements" => elements: u64,
+        /// The digests of the two commitments. The asker learns the reply at the end.
+        "question" => question: Arc<str>,
+        "reply" => reply: Option<Arc<str>>,
+        "user" => user: Arc<str>,
+        "userName" => user_name: Arc<str>,
+        "tenant" => tenant: Arc<str>,
+        /// The other side: for the responder the offer's tenant, and for the asker the responder's address.
+        "peer" => peer: Arc<str>,
+        "started" => started: SystemTime,
+    }
+}
+
+record! {
+    /// What the responder's record of a run has besides.
+    pub(crate) struct Answered: "PsiRun" {
+        "revision" => revision: Arc<str>,
+        "rights" => rights: Arc<str>,
+        /// The version of the graph that the set is read from.
+        "version" => version: Version,
+        /// How many calls have opened the run.
+        "attempt" => attempt: u64,
+        "charged" => charged: u64,
+    }
+}
+
+record! {
+    /// What the asker's record of a run has besides.
+    pub(crate) struct Asked: "PsiRun" {
+        "graph" => graph: Arc<str>,
+    }
+}
+
+fn key(side: &str, id: &str) -> [(&'static str, Value); 2] {
+    [("id", id.into()), ("side", side.into())]
+}
+
+/// The record of a run on one side, with what that side has besides.
+pub(crate) fn find<T: SystemRecord>(
     records: &Records<'_>,
     side: &str,
     id: &str,
-) -> Result<Option<Record>, QueryError> {
+) -> Result<Option<(RunRecord, T)>, QueryError> {
     let text = "MATCH (r:PsiRun {id: $id, side: $side}) RETURN properties(r)";
-    Ok(records
-        .run(text, [("id", id.into()), ("side", side.into())])?
-        .pop())
+    let found = records.run(text, key(side, id))?.pop();
+    found
+        .map(|run| Ok((RunRecord::read(&run)?, T::read(&run)?)))
+        .transpose()
 }
 
-/// Creates the record of a run, or changes some of its fields.
-pub(crate) fn write(
+/// Changes some fields of the record of a run.
+pub(crate) fn update(
     records: &Records<'_>,
     side: &str,
     id: &str,
     fields: Value,
 ) -> Result<(), QueryError> {
-    let text = "MERGE (r:PsiRun {id: $id, side: $side}) SET r += $fields";
-    records
-        .run(
-            text,
-            [("id", id.into()), ("side", side.into()), ("fields", fields)],
-        )
-        .map(drop)
+    let [id, side] = key(side, id);
+    let text = "MATCH (r:PsiRun {id: $id, side: $side}) SET r += $fields";
+    records.run(text, [id, side, ("fields", fields)]).map(drop)
 }
 
-/// The fields that an open run has on both sides, and some more.
-pub(crate) fn opened<const N: usize>(
-    question: &Signed<Question>,
-    user: &Principal,
-    started: SystemTime,
-    more: [(&str, Value); N],
-) -> Value {
-    let fields = [
-        ("state", OPEN.into()),
-        ("offer", question.statement.offer.as_str().into()),
-        ("mode", question.statement.mode.name().into()),
-        ("elements", stored(question.statement.elements)),
-        ("question", question.digest.as_str().into()),
-        ("user", Value::String(user.id.clone())),
-        ("userName", Value::String(user.name.clone())),
-        ("tenant", Value::String(user.tenant.clone())),
-        ("started", Value::Int(started.0)),
-    ];
-    Record::of(fields.into_iter().chain(more)).fields()
-}
+impl RunRecord {
+    pub(crate) fn open(
+        side: &str,
+        question: &Signed<Question>,
+        user: &Principal,
+        peer: &str,
+        started: SystemTime,
+    ) -> Self {
+        let asked = &question.statement;
+        Self {
+            id: asked.run.as_str().into(),
+            side: side.into(),
+            state: OPEN.into(),
+            offer: asked.offer.as_str().into(),
+            mode: asked.mode.name().into(),
+            elements: asked.elements,
+            question: question.digest.as_str().into(),
+            reply: None,
+            user: Arc::clone(&user.id),
+            user_name: Arc::clone(&user.name),
+            tenant: Arc::clone(&user.tenant),
+            peer: peer.into(),
+            started,
+        }
+    }
 
-/// Refuses to resume the run of another user or of another commitment.
-pub(crate) fn require_same(
-    run: &Record,
-    question: &Signed<Question>,
-    user: &Principal,
-) -> Result<(), QueryError> {
-    match run.text("user") == user.id && *run.text("question") == *question.digest {
-        true => Ok(()),
-        false => Err(refused(format!(
-            "run {} was begun by another user or with another commitment",
-            run.text("id")
-        ))),
+    /// Creates or replaces the record, with what its side has besides.
+    pub(crate) fn save(
+        &self,
+        records: &Records<'_>,
+        besides: &impl SystemRecord,
+    ) -> Result<(), QueryError> {
+        let key = key(&self.side, &self.id);
+        records.save(&key, self)?;
+        records.save(&key, besides)
+    }
+
+    /// Refuses to resume the run of another user or of another commitment.
+    pub(crate) fn require_same(
+        &self,
+        question: &Signed<Question>,
+        user: &Principal,
+    ) -> Result<(), QueryError> {
+        match self.user == user.id && *self.question == *question.digest {
+            true => Ok(()),
+            false => Err(refused(format!(
+                "run {} was begun by another user or with another commitment",
+                self.id
+            ))),
+        }
     }
 }
 
@@ -116,12 +179,12 @@ pub(crate) fn entries() -> Vec<Entry> {
         .gives("charged", Type::Integer)
         .gives("started", Type::DateTime)
         .rows(|call| {
-            let row = |run: &Record| {
-                let mut row = Vec::from(TEXTS.map(|(_, key)| run.value(key)));
+            let row = |(run, properties): &(RunRecord, Record)| {
+                let mut row = Vec::from(TEXTS.map(|(_, key)| properties.value(key)));
                 row.extend([
-                    run.value("elements"),
-                    run.value("charged"),
-                    run.datetime("started"),
+                    run.elements.to_value(),
+                    properties.value("charged"),
+                    datetime(run.started),
                 ]);
                 row
             };
@@ -142,11 +205,11 @@ pub(crate) fn entries() -> Vec<Entry> {
     let receipts = receipts.takes("run", Type::String).gives("side", Type::String).gives("receipt", Type::Any).rows(|call| {
         let text = "MATCH (r:PsiRun {id: $id}) RETURN r {.*, ended: system_from(r)} ORDER BY r.side DESC";
         let mut rows = Vec::new();
-        for run in visible(call, text, call.arguments.value(0).clone())? {
-            if let (Value::DateTime(ended), false) = (run.value("ended"), &*run.text("state") == OPEN) {
+        for (run, properties) in visible(call, text, call.arguments.value(0).clone())? {
+            if let (Value::DateTime(ended), false) = (properties.value("ended"), &*run.state == OPEN) {
                 let ended = SystemTime(ended.epoch_second * 1_000_000 + i64::from(ended.nanosecond) / 1_000);
                 let version = call.directory.database().system_graph().resolve(ended)?;
-                rows.push(vec![run.value("side"), Value::Bytes(receipt(call.directory, version)?.into())]);
+                rows.push(vec![run.side.to_value(), Value::Bytes(receipt(call.directory, version)?.into())]);
             }
         }
         match rows.is_empty() {
@@ -157,16 +220,21 @@ pub(crate) fn entries() -> Vec<Entry> {
     vec![runs, receipts]
 }
 
-fn visible(call: &Call<'_, '_>, text: &str, id: Value) -> Result<Vec<Record>, QueryError> {
-    let (caller, mut runs) = (
-        call.user()?.principal()?,
-        call.directory.records()?.run(text, [("id", id)])?,
-    );
-    runs.retain(|run| {
-        let oversees = |key| oversees(call, &caller, &run.text(key));
-        run.text("user") == caller.id
-            || oversees("tenant")
-            || &*run.text("side") == RESPONDER && oversees("peer")
-    });
+/// The runs that a statement returns and the caller may see, each with all that the statement says of it.
+fn visible(
+    call: &Call<'_, '_>,
+    text: &str,
+    id: Value,
+) -> Result<Vec<(RunRecord, Record)>, QueryError> {
+    let (caller, mut runs) = (call.user()?.principal()?, Vec::new());
+    for properties in call.directory.records()?.run(text, [("id", id)])? {
+        let run = RunRecord::read(&properties)?;
+        if run.user == caller.id
+            || oversees(call, &caller, &run.tenant)
+            || &*run.side == RESPONDER && oversees(call, &caller, &run.peer)
+        {
+            runs.push((run, properties));
+        }
+    }
     Ok(runs)
 }

@@ -1,13 +1,6 @@
 //! Private set intersection at a server: offers, quotas, runs and their receipts. The protocol is in `retrograph-psi`.
 //!
-//! The state is in the graph `system`, so it is replicated and has a history. It holds no selector:
-//!
-//! ```text
-//! (:PsiOffer {name, revision, secret, incarnation, graph, group, query, user, userId, partner, partnerKeys, modes,
-//!             normalize, metadata, keyHours, quota, period, used, usedSince, created})
-//! (:PsiRun {id, side, state, offer, mode, elements, question, reply, user, userName, tenant, peer, started,
-//!           revision, rights, version, attempt, charged})
-//! ```
+//! The state is in the graph `system`, so it is replicated and has a history. It holds no selector.
 //!
 //! An *offer* lets the users of one partner tenant ask about the result of a query. A *run* is one call of such a user.
 //! It reserves its elements in a durable commit before anything is evaluated, and returns the unused ones in a second
@@ -33,7 +26,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
-use retrograph_extension::{Extension, Registry};
+use retrograph_extension::{Extension, GraphChange, JobKind, Registry};
 use retrograph_graph::value::Value;
 use retrograph_psi::{Planner, PlannerSettings, PsiError, Signed, Statement};
 use retrograph_server::Database;
@@ -48,6 +41,7 @@ struct Partners {
     /// The number of open runs of each tenant.
     open: Mutex<HashMap<Arc<str>, usize>>,
     counts: metrics::Counts,
+    jobs: JobKind,
 }
 
 /// The procedures `psi.*` and the gRPC service `Psi`.
@@ -64,6 +58,16 @@ impl Extension for Feature {
             sets: sets::WarmSets::default(),
             open: Mutex::default(),
             counts: metrics::Counts::default(),
+            jobs: registry.job_kind("psi"),
+        });
+        registry.record::<offer::Offer>()?;
+        registry.record::<history::RunRecord>()?;
+        registry.objection(|records, group, change| {
+            let is_offered = change == GraphChange::Switch
+                && !records
+                    .find::<offer::Offer>(&[("group", stored(group))])?
+                    .is_empty();
+            Ok(is_offered.then(|| "an offer to a partner".to_owned()))
         });
         let has_tls = registry
             .server()

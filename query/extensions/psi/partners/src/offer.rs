@@ -5,29 +5,59 @@ use std::sync::Arc;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Record, Records};
+use retrograph_identity::Records;
 use retrograph_psi::Rule;
+use retrograph_server::{damaged_record, record};
 
 use crate::refused;
 
 const HOUR: i64 = 3_600_000_000;
 
-/// The record of an offer.
-#[derive(Clone)]
-pub(crate) struct Offer(pub(crate) Record);
+record! {
+    /// An offer, with what its partner has used of it.
+    pub(crate) struct Offer: "PsiOffer" {
+        "name" => name: Arc<str>,
+        /// It changes whenever the offer is made again.
+        "revision" => revision: Arc<str>,
+        /// The seed of all its keys.
+        "secret" => secret: [u8; 32],
+        /// The incarnation of `system` in which the offer was made.
+        "incarnation" => incarnation: u64,
+        "graph" => graph: Arc<str>,
+        "group" => group: u64,
+        "query" => query: Arc<str>,
+        /// The user as whom the query runs.
+        "user" => user: Arc<str>,
+        "userId" => user_id: Arc<str>,
+        "partner" => partner: Arc<str>,
+        "partnerKeys" => partner_keys: Vec<Arc<str>>,
+        "modes" => modes: Vec<Arc<str>>,
+        "normalize" => normalize: Arc<str>,
+        "metadata" => metadata: Vec<Arc<str>>,
+        "keyHours" => key_hours: u64,
+        "quota" => quota: u64,
+        "period" => period: Arc<str>,
+        /// How many elements were evaluated, and when that number was last changed. The first run sets both.
+        "used" => used: Option<u64>,
+        "usedSince" => used_since: Option<SystemTime>,
+        "created" => created: SystemTime,
+    }
+}
 
 impl Offer {
     pub(crate) fn all(records: &Records<'_>) -> Result<Vec<Self>, QueryError> {
-        let found = records.run(
+        records.read(
             "MATCH (o:PsiOffer) RETURN properties(o) ORDER BY o.name",
             [],
-        )?;
-        Ok(found.into_iter().map(Self).collect())
+        )
     }
 
     pub(crate) fn find(records: &Records<'_>, name: &str) -> Result<Option<Self>, QueryError> {
-        let text = "MATCH (o:PsiOffer {name: $name}) RETURN properties(o)";
-        Ok(records.run(text, [("name", name.into())])?.pop().map(Self))
+        Ok(records.find(&[("name", name.into())])?.pop())
+    }
+
+    pub(crate) fn save(&self, records: &Records<'_>) -> Result<(), QueryError> {
+        records.save(&[self.parameter()], self)
     }
 
     /// An offer that passes a test. To everybody else it does not exist.
@@ -46,38 +76,16 @@ impl Offer {
             .ok_or_else(missing)
     }
 
-    pub(crate) fn name(&self) -> Arc<str> {
-        self.0.text("name")
-    }
-
-    pub(crate) fn partner(&self) -> Arc<str> {
-        self.0.text("partner")
-    }
-
-    /// It changes whenever the offer is made again.
-    pub(crate) fn revision(&self) -> Arc<str> {
-        self.0.text("revision")
-    }
-
     pub(crate) fn parameter(&self) -> (&'static str, Value) {
-        ("name", self.0.value("name"))
+        ("name", (*self.name).into())
     }
 
     pub(crate) fn rule(&self) -> Result<Rule, QueryError> {
-        Rule::from_name(&self.0.text("normalize")).ok_or_else(|| self.unreadable())
-    }
-
-    /// The seed of all its keys.
-    pub(crate) fn secret(&self) -> Result<[u8; 32], QueryError> {
-        let secret = self
-            .0
-            .bytes("secret")
-            .and_then(|bytes| bytes[..].try_into().ok());
-        secret.ok_or_else(|| self.unreadable())
+        Rule::from_name(&self.normalize).ok_or_else(|| damaged_record("PsiOffer", "normalize"))
     }
 
     fn key_lifetime(&self) -> i64 {
-        self.0.count("keyHours").max(1).cast_signed() * HOUR
+        self.key_hours.max(1).cast_signed() * HOUR
     }
 
     /// The number of the key for lookups that start at an instant.
@@ -88,12 +96,5 @@ impl Offer {
     /// Until when a run may go on. So no key is used for more than twice its lifetime.
     pub(crate) fn deadline(&self, started: SystemTime) -> SystemTime {
         SystemTime(started.0 + self.key_lifetime())
-    }
-
-    fn unreadable(&self) -> QueryError {
-        refused(format!(
-            "the offer `{}` was made by a later release, or is damaged",
-            self.name()
-        ))
     }
 }

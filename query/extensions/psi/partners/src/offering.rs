@@ -9,9 +9,10 @@ use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
-use retrograph_identity::{Call, Entry, ForUsers, Record};
+use retrograph_identity::{Call, Entry, ForUsers};
 use retrograph_keys::VerifierKey;
 use retrograph_psi::{Mode, Rule, is_offer_name};
+use retrograph_server::{Field, SystemRecord};
 
 use crate::access::oversees_offer;
 use crate::offer::Offer;
@@ -62,10 +63,7 @@ pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
             &format!("withdraw the PSI offer `{name:.63}`"),
             |records| {
                 let offer = Offer::visible(records, &name, |_| true)?;
-                records.run(
-                    "MATCH (o:PsiOffer {name: $name}) DELETE o",
-                    [offer.parameter()],
-                )
+                records.delete::<Offer>(&[offer.parameter()])
             },
         )?;
         partners.sets.forget(&name);
@@ -107,86 +105,57 @@ fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
         .principal(&user)?
         .ok_or_else(|| refused(format!("there is no user `{user:.63}` to run the query as")))?;
     let rules = "'exact', 'text', 'alphanumeric' or 'digits'";
-    let offer = Record::of([
-        ("name", name.as_str().into()),
-        (
-            "revision",
-            hex::encode(rand::random::<[u8; 8]>()).as_str().into(),
-        ),
-        ("secret", Value::Bytes(rand::random::<[u8; 32]>().into())),
-        ("incarnation", stored(directory.incarnation())),
-        ("graph", graph.as_str().into()),
-        ("group", stored(group)),
-        ("query", Value::string(call.arguments.text(2)?)),
-        ("user", Value::String(user.name)),
-        ("userId", Value::String(user.id)),
-        ("partner", Value::String(Arc::clone(&partner))),
-        (
+    let periods = "'day', 'week', 'month', 'year' or 'total'";
+    let modes = "'lookup', 'count' and 'stream'";
+    let is_key = |key: &str| key.parse::<VerifierKey>().is_ok();
+    let offer = Offer {
+        name: name.as_str().into(),
+        revision: hex::encode(rand::random::<[u8; 8]>()).into(),
+        secret: rand::random(),
+        incarnation: directory.incarnation(),
+        graph: graph.as_str().into(),
+        group,
+        query: call.arguments.text(2)?.into(),
+        user: user.name,
+        user_id: user.id,
+        partner: Arc::clone(&partner),
+        partner_keys: options.texts(
             "partnerKeys",
-            options.texts(
-                "partnerKeys",
-                &[],
-                "keys, as signing.pub lists them",
-                |key| key.parse::<VerifierKey>().is_ok(),
-            )?,
-        ),
-        (
-            "modes",
-            options.texts(
-                "modes",
-                &["lookup", "count"],
-                "'lookup', 'count' and 'stream'",
-                |mode| Mode::from_name(mode).is_some(),
-            )?,
-        ),
-        (
-            "normalize",
-            Value::String(options.text("normalize", Some("text"), rules, |rule| {
-                Rule::from_name(rule).is_some()
-            })?),
-        ),
-        (
-            "metadata",
-            options.texts("metadata", &[], "names of columns", |column| {
-                column.len() <= 200
-            })?,
-        ),
-        (
-            "keyHours",
-            options.number("keyHours", Some(24), KEY_HOURS_MAX)?,
-        ),
-        ("quota", options.number("quota", None, i64::MAX)?),
-        (
-            "period",
-            Value::String(options.text(
-                "period",
-                Some("day"),
-                "'day', 'week', 'month', 'year' or 'total'",
-                |period| PERIODS.contains(&period),
-            )?),
-        ),
-    ]);
-    if offer.texts("modes").is_empty() {
+            &[],
+            "keys, as signing.pub lists them",
+            is_key,
+        )?,
+        modes: options.texts("modes", &["lookup", "count"], modes, |mode| {
+            Mode::from_name(mode).is_some()
+        })?,
+        normalize: options.text("normalize", Some("text"), rules, |rule| {
+            Rule::from_name(rule).is_some()
+        })?,
+        metadata: options.texts("metadata", &[], "names of columns", |column| {
+            column.len() <= 200
+        })?,
+        key_hours: options.number("keyHours", Some(24), KEY_HOURS_MAX)?,
+        quota: options.number("quota", None, i64::MAX)?,
+        period: options.text("period", Some("day"), periods, |period| {
+            PERIODS.contains(&period)
+        })?,
+        used: None,
+        used_since: None,
+        created: MachineClock.now(),
+    };
+    if offer.modes.is_empty() {
         return Err(wrong("modes", "a list that is not empty"));
     }
     // The owner learns now that the query is wrong, and not from the partner.
-    Source::of(directory, Offer(offer.clone()))?.read(
-        directory,
-        None,
-        (call.context.ending)().cancel,
-    )?;
+    Source::of(directory, offer.clone())?.read(directory, None, (call.context.ending)().cancel)?;
     let activity = format!("make the PSI offer `{name}` on graph `{graph}` to tenant `{partner}`");
-    let write = "MERGE (o:PsiOffer {name: $name}) ON CREATE SET o.created = $now SET o += $offer";
-    // An offer that is made again keeps what its partner has used.
     directory.change_records(&call.actor(), &activity, |records| {
-        records.run(
-            write,
-            [
-                ("name", name.as_str().into()),
-                ("offer", offer.fields()),
-                ("now", Value::Int(MachineClock.now().0)),
-            ],
-        )
+        let mut offer = offer.clone();
+        // An offer that is made again keeps what its partner has used.
+        if let Some(old) = Offer::find(records, &name)? {
+            (offer.used, offer.used_since, offer.created) = (old.used, old.used_since, old.created);
+        }
+        offer.save(records)
     })?;
     Ok(())
 }
@@ -225,16 +194,13 @@ impl<'m> Options<'m> {
         default: &[&str],
         wanted: &str,
         is_valid: impl Fn(&str) -> bool,
-    ) -> Result<Value, QueryError> {
-        let is_valid = |item: &Value| matches!(item, Value::String(text) if is_valid(text));
-        match self.0.get(name) {
-            None => Ok(Value::list(Vec::from_iter(
-                default.iter().copied().map(Value::from),
-            ))),
-            Some(list @ Value::List(items))
-                if items.len() <= ITEMS_MAX && items.iter().all(is_valid) =>
+    ) -> Result<Vec<Arc<str>>, QueryError> {
+        match self.0.get(name).map(Vec::<Arc<str>>::from_value) {
+            None => Ok(default.iter().copied().map(Arc::from).collect()),
+            Some(Some(items))
+                if items.len() <= ITEMS_MAX && items.iter().all(|it| is_valid(it)) =>
             {
-                Ok(list.clone())
+                Ok(items)
             }
             _ => Err(wrong(
                 name,
@@ -243,10 +209,12 @@ impl<'m> Options<'m> {
         }
     }
 
-    fn number(&self, name: &str, default: Option<i64>, most: i64) -> Result<Value, QueryError> {
+    fn number(&self, name: &str, default: Option<u64>, most: i64) -> Result<u64, QueryError> {
         match (self.0.get(name), default) {
-            (None, Some(default)) => Ok(Value::Int(default)),
-            (Some(Value::Int(number)), _) if (1..=most).contains(number) => Ok(Value::Int(*number)),
+            (None, Some(default)) => Ok(default),
+            (Some(Value::Int(number)), _) if (1..=most).contains(number) => {
+                Ok(number.cast_unsigned())
+            }
             _ => Err(wrong(name, &format!("an integer from 1 to {most}"))),
         }
     }
@@ -279,7 +247,7 @@ fn list() -> Entry {
                 );
                 let mut row = Vec::from(
                     ["name", "partner", "normalize", "modes", "metadata", "quota"]
-                        .map(|key| offer.0.value(key)),
+                        .map(|key| offer.properties().value(key)),
                 );
                 let renews = quota
                     .renews
@@ -288,12 +256,12 @@ fn list() -> Entry {
                     stored(quota.left()),
                     renews,
                     if is_own {
-                        offer.0.value("graph")
+                        offer.graph.to_value()
                     } else {
                         Value::Null
                     },
                 ]);
-                (is_own || offer.partner() == caller.tenant).then_some(row)
+                (is_own || offer.partner == caller.tenant).then_some(row)
             };
             Ok(Offer::all(&call.directory.records()?)?
                 .iter()

@@ -4,20 +4,21 @@ use std::sync::Arc;
 
 use retrograph_engine::{CancelToken, QueryError, Refusal};
 use retrograph_errors::ErrorCode;
+use retrograph_extension::JobStart;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
-use retrograph_graph::value::Value;
-use retrograph_identity::{Author, Directory, Principal, Record};
+use retrograph_identity::{Author, Directory, Principal};
 use retrograph_psi::{CHUNK_POINTS, EvaluatedSet, Mode, Question, Reply, Signed, count, lookup};
 
 use crate::access::{permitted, withhold};
 use crate::history::{self, RESPONDER};
+use crate::history::{Answered, RunRecord};
 use crate::offer::Offer;
 use crate::quota::Quota;
 use crate::run::{Key, Progress, Reservation, Run, Terms};
 use crate::sets::Pace;
 use crate::source::Source;
-use crate::{Partners, failure, invalid, refused, sign, stored};
+use crate::{Partners, failure, invalid, refused, sign};
 
 /// How many runs of one tenant may be open at a member.
 const RUNS_MAX: usize = 64;
@@ -93,26 +94,25 @@ impl Partners {
         let (asked, place) = (&question.statement, self.place(&user.tenant)?);
         let source = permitted(directory, user, &asked.offer)?;
         check_terms(&source.offer, &question)?;
-        let earlier = history::find(&directory.records()?, RESPONDER, &asked.run)?;
+        let earlier = history::find::<Answered>(&directory.records()?, RESPONDER, &asked.run)?;
         check_resumption(earlier.as_ref(), opening, &question, user)?;
         let started = earlier
             .as_ref()
-            .and_then(|run| run.time("started"))
-            .unwrap_or_else(|| MachineClock.now());
+            .map_or_else(|| MachineClock.now(), |(run, _)| run.started);
         let terms = match &earlier {
-            Some(run) => Terms {
-                revision: run.text("revision"),
-                rights: run.text("rights"),
+            Some((_, run)) => Terms {
+                revision: Arc::clone(&run.revision),
+                rights: Arc::clone(&run.rights),
                 started,
             },
             None => Terms {
-                revision: source.offer.revision(),
+                revision: Arc::clone(&source.offer.revision),
                 rights: source.rights.as_str().into(),
                 started,
             },
         };
         terms.check(&source)?;
-        let paid = earlier.as_ref().map_or(0, |run| run.count("charged"));
+        let paid = earlier.as_ref().map_or(0, |(_, run)| run.charged);
         // This spares the work on the set. The check that counts is made with the reservation.
         Quota::of(&source.offer, MachineClock.now()).check(asked.elements - paid)?;
 
@@ -122,9 +122,7 @@ impl Partners {
             requester: &directory.requester(user)?,
             cancel,
         };
-        let pinned = earlier
-            .as_ref()
-            .map(|run| (Version(run.count("version")), started));
+        let pinned = earlier.as_ref().map(|(_, run)| (run.version, started));
         let (set, version) = self
             .evaluate(directory, &source, &key, pinned, &pace)
             .map_err(|error| withhold(&asked.offer, error))?;
@@ -134,7 +132,7 @@ impl Partners {
         )?;
         if earlier
             .as_ref()
-            .is_some_and(|run| *run.text("reply") != *reply.digest)
+            .is_some_and(|(run, _)| run.reply.as_deref() != Some(&reply.digest))
         {
             return Err(failure(
                 ErrorCode::JobRefused,
@@ -142,52 +140,56 @@ impl Partners {
             ));
         }
 
-        let owner = directory.tenant_of(&source.offer.0.text("graph"))?;
+        let owner = directory.tenant_of(&source.offer.graph)?;
         let activity = format!(
             "open PSI run {} of tenant `{}` in offer `{}`",
             asked.run, user.tenant, asked.offer
         );
         let (reservation, _) =
             directory.change_records(&Author::from(&*user.id), &activity, |records| {
-                let found = history::find(records, RESPONDER, &asked.run)?;
+                let found = history::find::<Answered>(records, RESPONDER, &asked.run)?;
                 if found.is_some() != earlier.is_some() {
                     return Err(failure(
                         ErrorCode::Busy,
                         "another call has just opened this run; try again",
                     ));
                 }
-                let (paid, attempt) = found.map_or((0, 1), |run| {
-                    (run.count("charged"), run.count("attempt") + 1)
-                });
+                let (paid, attempt) =
+                    found.map_or((0, 1), |(_, run)| (run.charged, run.attempt + 1));
                 let (offer, time) = (
                     Offer::visible(records, &asked.offer, |offer| {
-                        offer.revision() == terms.revision
+                        offer.revision == terms.revision
                     })?,
                     MachineClock.now(),
                 );
                 Quota::of(&offer, time).reserve(records, asked.elements - paid)?;
-                let more = [
-                    ("peer", Value::String(Arc::clone(&owner))),
-                    ("reply", reply.digest.as_str().into()),
-                    ("revision", Value::String(Arc::clone(&terms.revision))),
-                    ("rights", Value::String(Arc::clone(&terms.rights))),
-                    ("version", stored(version.0)),
-                    ("attempt", stored(attempt)),
-                    ("charged", stored(asked.elements)),
-                ];
-                history::write(
-                    records,
-                    RESPONDER,
-                    &asked.run,
-                    history::opened(&question, user, started, more),
-                )?;
+                let run = RunRecord {
+                    reply: Some(reply.digest.as_str().into()),
+                    ..RunRecord::open(RESPONDER, &question, user, &owner, started)
+                };
+                let answered = Answered {
+                    revision: Arc::clone(&terms.revision),
+                    rights: Arc::clone(&terms.rights),
+                    version,
+                    attempt,
+                    charged: asked.elements,
+                };
+                run.save(records, &answered)?;
                 Ok(Reservation {
                     attempt,
                     paid,
                     time,
                 })
             })?;
+        // The asker sees the job, so the job does not name the offer's graph.
+        let job = self.jobs.begin(JobStart {
+            subject: &format!("run {} in offer `{}`", asked.run, asked.offer),
+            actor: Some(&user.id),
+            ..JobStart::default()
+        });
+        job.counter().expect(asked.elements);
         let run = Run {
+            job,
             place,
             directory: Arc::clone(directory),
             user: user.clone(),
@@ -218,7 +220,7 @@ impl Partners {
         pinned: Option<(Version, SystemTime)>,
         pace: &Pace<'_>,
     ) -> Result<(Arc<EvaluatedSet>, Version), QueryError> {
-        let warm = self.sets.of(source.offer.name());
+        let warm = self.sets.of(Arc::clone(&source.offer.name));
         let mut warm = warm.lock();
         let (elements, version) =
             pace.in_turn(|| source.read(directory, pinned, Some(pace.cancel.clone())))?;
@@ -232,11 +234,11 @@ impl Partners {
 
 fn check_terms(offer: &Offer, question: &Signed<Question>) -> Result<(), QueryError> {
     let (name, mode, keys) = (
-        offer.name(),
+        &offer.name,
         question.statement.mode.name(),
-        offer.0.texts("partnerKeys"),
+        &offer.partner_keys,
     );
-    if !offer.0.texts("modes").contains(&mode.into()) {
+    if !offer.modes.contains(&mode.into()) {
         return Err(Refusal::Forbidden(format!(
             "the offer `{name}` does not allow the mode `{mode}`"
         ))
@@ -259,24 +261,24 @@ fn check_terms(offer: &Offer, question: &Signed<Question>) -> Result<(), QueryEr
 }
 
 fn check_resumption(
-    earlier: Option<&Record>,
+    earlier: Option<&(RunRecord, Answered)>,
     opening: &Opening,
     question: &Signed<Question>,
     user: &Principal,
 ) -> Result<(), QueryError> {
     let asked = &question.statement;
-    if let Some(run) = earlier {
+    if let Some((run, _)) = earlier {
         if !opening.is_resumed || asked.mode == Mode::Stream {
             return Err(refused(format!(
                 "run {} was opened before, so this message is refused as a replay",
                 asked.run
             )));
         }
-        history::require_same(run, question, user)?;
+        run.require_same(question, user)?;
     }
     let paid = earlier
         .filter(|_| asked.mode == Mode::Lookup)
-        .map_or(0, |run| run.count("charged"));
+        .map_or(0, |(_, run)| run.charged);
     match paid.div_ceil(CHUNK_POINTS as u64) {
         last if opening.first_chunk > last => Err(refused(format!(
             "this run cannot continue after chunk {last}"
@@ -286,7 +288,7 @@ fn check_resumption(
 }
 
 fn derive_key(source: &Source, asked: &Question, started: SystemTime) -> Result<Key, QueryError> {
-    let secret = source.offer.secret()?;
+    let secret = source.offer.secret;
     let key = match asked.mode {
         Mode::Count => count::Key::derive(&secret, asked.run.as_bytes()).map(Key::Count),
         Mode::Lookup | Mode::Stream => {
@@ -299,8 +301,8 @@ fn derive_key(source: &Source, asked: &Question, started: SystemTime) -> Result<
 
 fn reply_to(question: &Signed<Question>, offer: &Offer, key: &Key, set: &EvaluatedSet) -> Reply {
     let (public_key, metadata) = match key {
-        Key::Lookup(key) => (Some(hex::encode(key.public())), offer.0.texts("metadata")),
-        Key::Count(_) => (None, Vec::new()),
+        Key::Lookup(key) => (Some(hex::encode(key.public())), &offer.metadata[..]),
+        Key::Count(_) => (None, &[][..]),
     };
     Reply {
         question: question.digest.clone(),

@@ -5,11 +5,10 @@
 use retrograph_engine::QueryError;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
-use retrograph_graph::value::Value;
 use retrograph_identity::{Records, period};
 
+use crate::failure;
 use crate::offer::Offer;
-use crate::{failure, stored};
 
 /// The quota at an instant.
 pub(crate) struct Quota<'o> {
@@ -22,9 +21,9 @@ pub(crate) struct Quota<'o> {
 
 impl<'o> Quota<'o> {
     pub(crate) fn of(offer: &'o Offer, now: SystemTime) -> Self {
-        let (start, renews) = period::around(&offer.0.text("period"), now);
-        let is_current = offer.0.time("usedSince") >= Some(start);
-        let used = if is_current { offer.0.count("used") } else { 0 };
+        let (start, renews) = period::around(&offer.period, now);
+        let is_current = offer.used_since >= Some(start);
+        let used = offer.used.filter(|_| is_current).unwrap_or(0);
         Self {
             offer,
             now,
@@ -35,7 +34,7 @@ impl<'o> Quota<'o> {
     }
 
     pub(crate) fn left(&self) -> u64 {
-        self.offer.0.count("quota").saturating_sub(self.used)
+        self.offer.quota.saturating_sub(self.used)
     }
 
     pub(crate) fn check(&self, elements: u64) -> Result<(), QueryError> {
@@ -45,7 +44,7 @@ impl<'o> Quota<'o> {
         let renewal = self.renews.map_or("it does not renew".to_owned(), |time| {
             format!("it renews at {}", time.datetime())
         });
-        let (name, left, quota) = (self.offer.name(), self.left(), self.offer.0.count("quota"));
+        let (name, left, quota) = (&self.offer.name, self.left(), self.offer.quota);
         let message = format!(
             "the run needs {elements} elements, and the quota of the offer `{name}` has {left} of {quota} left; {renewal}, \
              and an administrator of the responder can raise it"
@@ -73,21 +72,11 @@ impl<'o> Quota<'o> {
 
     fn set(&self, records: &Records<'_>, used: u64) -> Result<(), QueryError> {
         // A leader whose clock is behind must not move the count back into a period that is over.
-        let since = self
-            .offer
-            .0
-            .time("usedSince")
-            .map_or(self.now, |since| since.max(self.now));
-        let text = "MATCH (o:PsiOffer {name: $name}) SET o.used = $used, o.usedSince = $since";
-        records
-            .run(
-                text,
-                [
-                    self.offer.parameter(),
-                    ("used", stored(used)),
-                    ("since", Value::Int(since.0)),
-                ],
-            )
-            .map(drop)
+        let offer = Offer {
+            used: Some(used),
+            used_since: self.offer.used_since.max(Some(self.now)),
+            ..self.offer.clone()
+        };
+        offer.save(records)
     }
 }

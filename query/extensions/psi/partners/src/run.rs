@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use retrograph_admission::Requester;
 use retrograph_engine::{CancelToken, QueryError};
 use retrograph_errors::ErrorCode;
+use retrograph_extension::RunningJob;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
@@ -17,7 +18,7 @@ use retrograph_psi::{
 };
 
 use crate::access::{permitted, require_leader};
-use crate::history::{self, COMPLETE, RESPONDER, STOPPED};
+use crate::history::{self, Answered, COMPLETE, RESPONDER, STOPPED};
 use crate::offer::Offer;
 use crate::opening::Place;
 use crate::quota::Quota;
@@ -26,6 +27,9 @@ use crate::{failure, invalid, refused, stored};
 
 /// How often the right to ask is checked while `system` does not change, for flags and logins that expire.
 const CHECK_PERIOD: Duration = Duration::from_secs(1);
+
+/// How soon a run that waits notices that it was cancelled.
+const CANCEL_PERIOD: Duration = Duration::from_millis(250);
 
 pub(crate) enum Key {
     Lookup(lookup::Key),
@@ -41,7 +45,7 @@ pub(crate) struct Terms {
 
 impl Terms {
     pub(crate) fn check(&self, source: &Source) -> Result<(), QueryError> {
-        if source.offer.revision() != self.revision || *source.rights != *self.rights {
+        if source.offer.revision != self.revision || *source.rights != *self.rights {
             return Err(failure(
                 ErrorCode::JobRefused,
                 "the offer or its policy has changed since this run began; start a new run",
@@ -119,6 +123,7 @@ pub enum Step {
 /// See the module. After any error, the run must be [ended](Self::end).
 pub struct Run {
     pub(crate) place: Place,
+    pub(crate) job: RunningJob,
     pub(crate) directory: Arc<Directory>,
     pub(crate) user: Principal,
     pub(crate) question: Signed<Question>,
@@ -136,6 +141,17 @@ impl Run {
     /// the chunk before it could still be deferred.
     pub fn is_pipelined(&self) -> bool {
         self.question.statement.mode == Mode::Stream
+    }
+
+    /// Waits until somebody cancels the run's job.
+    pub async fn cancelled(&self) -> QueryError {
+        while !self.job.cancel_token().is_cancelled() {
+            tokio::time::sleep(CANCEL_PERIOD).await;
+        }
+        failure(
+            ErrorCode::JobRefused,
+            "the run was cancelled at the responder",
+        )
     }
 
     /// Whether there is [work](Self::work).
@@ -237,6 +253,7 @@ impl Run {
             }
         }
         progress.evaluated += elements;
+        self.job.counter().reach(progress.evaluated);
         Ok(Step::Evaluated {
             sequences,
             elements,
@@ -293,6 +310,11 @@ impl Run {
         } else {
             STOPPED
         };
+        let summary = format!("{charged} of {} elements are charged", asked.elements);
+        self.job.end(match state {
+            COMPLETE => Ok(summary),
+            _ => Err(format!("the run has stopped; {summary}")),
+        });
         let activity = format!(
             "PSI run {} is {state}: {} by tenant `{}` in offer `{}`; {charged} of {} elements charged; question {} signed by {}; reply {}",
             asked.run,
@@ -307,14 +329,14 @@ impl Run {
         let (_, version) =
             self.directory
                 .change_records(&Author::from(&*self.user.id), &activity, |records| {
-                    if history::find(records, RESPONDER, &asked.run)?
-                        .is_none_or(|run| run.count("attempt") != *attempt)
+                    if history::find::<Answered>(records, RESPONDER, &asked.run)?
+                        .is_none_or(|(_, run)| run.attempt != *attempt)
                     {
                         return Err(refused("another call has resumed this run"));
                     }
                     // An offer that was withdrawn and made again has another account.
-                    let offer = Offer::find(records, &asked.offer)?
-                        .filter(|offer| offer.0.time("created") <= Some(*time));
+                    let offer =
+                        Offer::find(records, &asked.offer)?.filter(|offer| offer.created <= *time);
                     if let Some(offer) = offer {
                         Quota::of(&offer, MachineClock.now()).refund(
                             records,
@@ -322,7 +344,7 @@ impl Run {
                             *time,
                         )?;
                     }
-                    history::write(
+                    history::update(
                         records,
                         RESPONDER,
                         &asked.run,

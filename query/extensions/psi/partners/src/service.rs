@@ -197,6 +197,7 @@ impl Exchange {
             let step = tokio::select! {
                 biased;
                 status = self.responses.abandoned() => return Err(status),
+                error = run.cancelled() => return Err(refused(error)),
                 step = batch => {
                     self.batch = None;
                     Some(joined(step)?)

@@ -46,24 +46,21 @@ impl Source {
     pub(crate) fn of(directory: &Arc<Directory>, offer: Offer) -> Result<Self, QueryError> {
         let (database, name, user) = (
             directory.database(),
-            offer.0.text("graph"),
-            offer.0.text("user"),
+            Arc::clone(&offer.graph),
+            Arc::clone(&offer.user),
         );
-        if offer.0.count("incarnation") != directory.incarnation() {
+        if offer.incarnation != directory.incarnation() {
             return Err(refused(
                 "the database was restored, so charges to the quota may be missing; make the offer again",
             ));
         }
-        let (group, graph) = (
-            Some(offer.0.count("group")),
-            database.current_graph(&name).ok(),
-        );
+        let (group, graph) = (Some(offer.group), database.current_graph(&name).ok());
         let graph = graph.filter(|graph| database.group_number(graph) == group).ok_or_else(|| {
             refused(format!("graph `{name}` was dropped, renamed or replaced, or is not on the member that leads the cluster"))
         })?;
         let reader = directory
             .principal(&user)?
-            .filter(|reader| reader.id == offer.0.text("userId"));
+            .filter(|reader| reader.id == offer.user_id);
         let reader =
             reader.ok_or_else(|| refused(format!("the user `{user}` was dropped or suspended")))?;
         let authorizer = UserAuthorizer::new(&reader, directory, name)
@@ -79,7 +76,7 @@ impl Source {
         let view = authorizer.view(&ViewRequest::READING)?;
         Ok(Self {
             is_restricted: view.visibility.is_some(),
-            rights: sha256(&authorizer.policy_fingerprint(offer.0.count("group"))?).to_string(),
+            rights: sha256(&authorizer.policy_fingerprint(offer.group)?).to_string(),
             offer,
             reader,
             graph,
@@ -109,28 +106,24 @@ impl Source {
             },
             origin: Origin {
                 user: Some(Arc::clone(&self.reader.name)),
-                database: Some(self.offer.0.text("graph")),
+                database: Some(Arc::clone(&self.offer.graph)),
                 ..Origin::default()
             },
             ..RunOptions::default()
         };
         let mut sink = Collecting {
             rule: self.offer.rule()?,
-            allowed: self.offer.0.texts("metadata"),
+            allowed: self.offer.metadata.clone(),
             places: Vec::new(),
             elements: Elements::new(),
             bytes: 0,
             refusal: None,
         };
-        let (scope, query) = (Scope::Alone(&self.graph), self.offer.0.text("query"));
-        let ran = directory.database().run(
-            scope,
-            &query,
-            &Parameters::new(),
-            &options,
-            false,
-            &mut sink,
-        );
+        let (scope, query) = (Scope::Alone(&self.graph), &self.offer.query);
+        let ran =
+            directory
+                .database()
+                .run(scope, query, &Parameters::new(), &options, false, &mut sink);
         match (ran, sink.refusal) {
             (_, Some(refusal)) => Err(refusal),
             (Ok((summary, _)), None) => Ok((

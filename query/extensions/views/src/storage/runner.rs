@@ -57,6 +57,8 @@ type Consumer<'c> = dyn FnMut(&[Value]) -> Result<(), Failure> + 'c;
 pub(crate) struct Runner<'r> {
     pub engine: &'r Engine,
     pub graph: &'r Arc<Graph>,
+    /// Who has asked for a build. Upkeep that a query sets off is the server's own.
+    pub actor: Option<&'r str>,
     pub cancel: CancelToken,
     pub deadline: Option<Instant>,
     pub memory_bytes_max: usize,

@@ -53,7 +53,7 @@ impl Causes {
                 .iter()
                 .filter(|job| job.state(now) == "running")
             {
-                count(job.last.kind.name(), name);
+                count(&job.last.kind, name);
             }
             if graph
                 .commit_header(graph.latest())?

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use retrograph_access::{Kind, Rule, Rules, live_rules};
 use retrograph_approvals::Flag;
+use retrograph_approvals::latest_setting;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
@@ -32,17 +33,9 @@ const Z: f64 = 1.959_963_984_540_054;
 
 /// The flag, and when it was set.
 fn flag(call: &Call<'_, '_>) -> Result<Option<(Flag, SystemTime)>, QueryError> {
-    let text = "MATCH (f:Flag {tenant: $tenant, name: $name}) RETURN properties(f) ORDER BY f.number DESC LIMIT 1";
-    let setting = call
-        .directory
-        .records()?
-        .run(
-            text,
-            [("tenant", DEFAULT_TENANT.into()), ("name", FLAG.into())],
-        )?
-        .pop();
+    let setting = latest_setting(&call.directory.records()?, DEFAULT_TENANT, FLAG)?;
     Ok(setting
-        .and_then(|setting| Some((Flag::of(&setting), setting.time("time")?)))
+        .map(|setting| (Flag::of(&setting), setting.time))
         .filter(|(flag, _)| flag.percent > 0.0))
 }
 

@@ -136,7 +136,7 @@ pub(crate) fn entry() -> Entry {
                 .filter(|job| job.started.0 < period.end && job.last.time >= period.start)
             {
                 rows.push(row([
-                    job.last.kind.name().into(),
+                    job.last.kind.as_str().into(),
                     job.last.job.as_str().into(),
                     job.state(now).into(),
                     datetime(job.started.0),

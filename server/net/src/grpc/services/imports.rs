@@ -131,18 +131,6 @@ impl Observer for Teller<'_> {
     }
 }
 
-/// An import that runs. Dropped, it is over.
-struct Running<'a> {
-    api: &'a Api,
-    id: String,
-}
-
-impl Drop for Running<'_> {
-    fn drop(&mut self) {
-        self.api.imports.lock().remove(&self.id);
-    }
-}
-
 /// How a load is to go on, as its client says.
 fn options_of(sent: &v1::ImportOptions, job: JobName) -> Result<LoadOptions, Status> {
     let mut options = LoadOptions::new(job.name, "");
@@ -204,39 +192,6 @@ impl Api {
         Ok((target, options))
     }
 
-    /// Keeps a job from running twice at a time, and lets it be seen and ended.
-    fn begin_import(
-        &self,
-        id: String,
-        owner: Arc<str>,
-        cancel: &CancelToken,
-    ) -> Result<Running<'_>, Status> {
-        let mut running = self.imports.lock();
-        if running.contains_key(&id) {
-            // One whose client has just been lost ends in a moment.
-            let message = format!("`{id}` runs already");
-            return Err(status::of_call(ErrorCode::Busy, message));
-        }
-        running.insert(id.clone(), (owner, cancel.clone()));
-        Ok(Running { api: self, id })
-    }
-
-    /// Ends an import after the commit that it is at.
-    pub fn cancel_import(&self, call: &Call, id: &str) -> Result<(), Status> {
-        let identity = &call.session.caller.identity;
-        let running = self.imports.lock();
-        let Some((owner, cancel)) = running.get(id) else {
-            let message = format!("`{id}` does not run on this server");
-            return Err(status::of_call(ErrorCode::NotRunning, message));
-        };
-        if *owner != identity.actor() && !may_manage_others(identity) {
-            let message = format!("`{id}` was begun by somebody else");
-            return Err(status::of_call(ErrorCode::Forbidden, message));
-        }
-        cancel.cancel();
-        Ok(())
-    }
-
     fn import(
         &self,
         call: &Call,
@@ -266,9 +221,10 @@ impl Api {
             }
             name => JobName::given(name, origin),
         };
-        let id = format!("import:{}:{}", target.graph_name(), job.name);
         let actor = call.session.caller.identity.actor();
-        let _running = self.begin_import(id, Arc::clone(&actor), responses.cancel())?;
+        let (database, named) = (&self.shared.database, (&**target.graph_name(), &*job.name));
+        let running = database.begin_import(named, Arc::clone(&actor), responses.cancel());
+        let _running = running.map_err(|error| status::of_query(&error, ""))?;
         let others = other_loads(&target.graph, &job.name, origin);
         let others = others.map_err(|error| stopped(error.into()))?;
         let is_cancelled = AtomicBool::new(false);

@@ -1,23 +1,21 @@
-//! `Jobs`: transactions that run, indexes that are being built, imports, exports, long queries and verifications.
+//! `Jobs`: the rows of `job.list`, and the transactions that run.
 //!
-//! The names say what they are: `transaction:<id>`, else `<kind>:<graph>:<name>`.
+//! The id of a transaction is `transaction:<id>`. That of any other job is `<kind>:<graph>:<name>`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use retrograph_engine::{Output, Parameters};
 use retrograph_errors::ErrorCode;
-use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
-use retrograph_graph::{Graph, GraphError};
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_server::Jobs;
 use retrograph_proto::v1::{JobKind, JobState};
+use retrograph_server::job_kinds;
 use tonic::{Code, Request, Response, Status};
 
 use super::schema::text;
-use super::time::{given, integer};
+use super::time::given;
 use crate::failures;
 use crate::grpc::api::Api;
 use crate::grpc::caller::Call;
@@ -25,32 +23,53 @@ use crate::grpc::responses::RequestStream;
 use crate::grpc::{elements, page, status, transaction_options};
 use crate::target::{Terms, instant_of};
 
-/// The last commit, for those who may see commits.
-const LAST_COMMIT: &str = "CALL graph.commits(null, null, 1) YIELD version RETURN version";
+/// The graph on which the jobs of the server are asked for. Every member has it, and every user may open it.
+const SYSTEM: &str = "system";
 
-/// Some jobs, with what the first commit of each says.
-const IMPORTS: &str = "\
-    UNWIND $jobs AS job CALL graph.commits(job.first, job.first) YIELD source, actor, actorName, time \
-    RETURN job.name, source, coalesce(actorName, actor), time, job.steps, job.last";
+const LIST: &str = "CALL job.list($kinds, $name) \
+    YIELD id, kind, graph, state, subject, user, started, percent, steps, lastVersion, error, member";
 
-/// The jobs that state their steps in the ledger, of one kind.
-const STATED: &str = "\
-    CALL graph.jobs() YIELD kind, job, state, subject, user, started, steps, done, total, remark WHERE kind = $kind \
-    RETURN job, state, subject, user, started, steps, done, total, remark";
-
-/// The kinds, with what their names begin with.
-const KINDS: [(JobKind, &str); 6] = [
+/// The kinds that have names of their own. All other names are those of [`JobKind::Server`].
+const KINDS: [(JobKind, &str); 7] = [
     (JobKind::Transaction, "transaction"),
-    (JobKind::IndexBuild, "index"),
-    (JobKind::Import, "import"),
-    (JobKind::Export, "export"),
-    (JobKind::Query, "query"),
-    (JobKind::Verification, "verification"),
+    (JobKind::IndexBuild, job_kinds::INDEX),
+    (JobKind::Import, job_kinds::IMPORT),
+    (JobKind::Export, job_kinds::EXPORT),
+    (JobKind::Query, job_kinds::QUERY),
+    (JobKind::Verification, job_kinds::VERIFICATION),
+    (JobKind::Adapter, job_kinds::ADAPTER),
 ];
 
-pub(crate) fn name_of(kind: JobKind) -> &'static str {
-    let found = KINDS.iter().find(|(known, _)| *known == kind);
-    found.map_or("", |(_, name)| name)
+fn kind_named(name: &str) -> JobKind {
+    let found = KINDS.into_iter().find(|(_, known)| *known == name);
+    found.map_or(JobKind::Server, |(kind, _)| kind)
+}
+
+/// The id of a job, in its parts.
+pub(crate) struct JobId<'i> {
+    pub kind: JobKind,
+    pub kind_name: &'i str,
+    /// The graph that knows of the job.
+    pub graph: &'i str,
+    pub name: &'i str,
+}
+
+impl<'i> JobId<'i> {
+    pub(crate) fn parse(id: &'i str) -> Result<Self, Status> {
+        let (kind_name, rest) = id.split_once(':').ok_or_else(|| not_found(id))?;
+        let kind = kind_named(kind_name);
+        let (graph, name) = match (kind, rest.split_once(':')) {
+            (JobKind::Transaction, _) => (SYSTEM, rest),
+            (JobKind::Server, Some((_, name))) => (SYSTEM, name),
+            (_, parts) => parts.ok_or_else(|| not_found(id))?,
+        };
+        Ok(Self {
+            kind,
+            kind_name,
+            graph,
+            name,
+        })
+    }
 }
 
 pub(crate) fn number(row: &[Output], at: usize) -> Option<u64> {
@@ -65,15 +84,36 @@ pub(crate) fn not_found(id: &str) -> Status {
     status::of_call(ErrorCode::JobNotFound, message)
 }
 
-/// The kind, graph and name of a job; the graph of a transaction is not known by its id.
-pub(crate) fn parts(id: &str) -> Option<(JobKind, &str, &str)> {
-    let (kind, rest) = id.split_once(':')?;
-    let (kind, _) = KINDS.into_iter().find(|(_, name)| *name == kind)?;
-    match kind {
-        JobKind::Transaction => Some((kind, "", rest)),
-        _ => rest
-            .split_once(':')
-            .map(|(graph, name)| (kind, graph, name)),
+/// A row of [`LIST`].
+fn job_of(row: &[Output]) -> v1::Job {
+    let state = match &*text(row, 3) {
+        "running" => JobState::Running,
+        "stalled" => JobState::Stalled,
+        "ending" => JobState::Ending,
+        "complete" => JobState::Complete,
+        "cancelled" => JobState::Cancelled,
+        "failed" => JobState::Failed,
+        _ => JobState::AtRest,
+    };
+    v1::Job {
+        job_id: text(row, 0),
+        kind: kind_named(&text(row, 1)).into(),
+        graph: text(row, 2),
+        state: state.into(),
+        subject: text(row, 4),
+        user: text(row, 5),
+        started: match row.get(6) {
+            Some(Output::Value(time)) => elements::time(time),
+            _ => None,
+        },
+        percent: match row.get(7) {
+            Some(Output::Value(Value::Float(percent))) => Some(*percent),
+            _ => None,
+        },
+        steps: number(row, 8),
+        last_version: number(row, 9),
+        trouble: text(row, 10),
+        member: number(row, 11),
     }
 }
 
@@ -109,23 +149,44 @@ impl Api {
                 .filter(|job| !is_named || job.graph == graph);
             jobs.extend(wanted);
         }
-        for name in &graphs {
-            for kind in kinds {
-                let found = match kind {
-                    JobKind::IndexBuild => self.index_builds(call, name),
-                    JobKind::Import => self.imports(call, name),
-                    JobKind::Transaction | JobKind::Unspecified => continue,
-                    _ => self.stated_jobs(call, name, *kind),
-                };
-                match found {
-                    Ok(found) => jobs.extend(found),
-                    // Of all graphs, those that one may look into.
-                    Err(status) if status.code() == Code::PermissionDenied && !is_named => {}
-                    Err(status) => return Err(status),
-                }
+        let of_graphs = KINDS[1..].iter().filter(|(kind, _)| kinds.contains(kind));
+        let of_graphs = Vec::from_iter(of_graphs.map(|(_, name)| *name));
+        for name in graphs.iter().filter(|_| !of_graphs.is_empty()) {
+            match self.listed(call, name, &of_graphs, None) {
+                Ok(found) => jobs.extend(found),
+                // Of all graphs, those that one may look into.
+                Err(status) if status.code() == Code::PermissionDenied && !is_named => {}
+                Err(status) => return Err(status),
             }
         }
+        if kinds.contains(&JobKind::Server) {
+            let database = &self.shared.database;
+            let found = self.listed(call, SYSTEM, &database.job_kinds(), None)?;
+            let names = [Arc::from(graph), database.graph_name(graph)];
+            let is_wanted = |job: &v1::Job| !is_named || names.contains(&job.graph.as_str().into());
+            jobs.extend(found.into_iter().filter(is_wanted));
+        }
         Ok(jobs)
+    }
+
+    /// The jobs of some kinds that `job.list` shows on a graph.
+    fn listed(
+        &self,
+        call: &Call,
+        graph: &str,
+        kinds: &[&str],
+        name: Option<&str>,
+    ) -> Result<Vec<v1::Job>, Status> {
+        let (target, options) = self.target(call, graph, read_only())?;
+        let parameters = given([
+            (
+                "kinds",
+                Value::List(kinds.iter().copied().map(Value::string).collect()),
+            ),
+            ("name", name.map_or(Value::Null, Value::string)),
+        ]);
+        let rows = self.rows(&target, &options, LIST, &parameters)?;
+        Ok(rows.iter().map(|row| job_of(row)).collect())
     }
 
     fn running_transactions(&self, call: &Call, graph: &str) -> Result<Vec<v1::Job>, Status> {
@@ -152,140 +213,22 @@ impl Api {
         Ok(rows.into_iter().map(job).collect())
     }
 
-    fn index_builds(&self, call: &Call, graph: &str) -> Result<Vec<v1::Job>, Status> {
-        let (target, options) = self.target(call, graph, read_only())?;
-        let statement = "SHOW INDEXES YIELD name, populationPercent, state, failureMessage \
-                         WHERE state <> 'ONLINE'";
-        let rows = self.rows(&target, &options, statement, &Parameters::new())?;
-        let trouble = self.shared.database.index_trouble(&target.graph);
-        let job = |row: Vec<Output>| {
-            let failure = text(&row, 3);
-            let trouble = match (failure.is_empty(), &trouble) {
-                (false, _) => failure,
-                (true, Some(trouble)) => trouble.clone(),
-                (true, None) => String::new(),
-            };
-            let state = match trouble.is_empty() {
-                true => JobState::Running,
-                false => JobState::Stalled,
-            };
-            v1::Job {
-                job_id: format!("index:{graph}:{}", text(&row, 0)),
-                kind: JobKind::IndexBuild.into(),
-                state: state.into(),
-                graph: graph.to_owned(),
-                subject: text(&row, 0),
-                percent: match row.get(1) {
-                    Some(Output::Value(Value::Float(percent))) => Some(*percent),
-                    _ => None,
-                },
-                trouble,
-                ..v1::Job::default()
-            }
-        };
-        Ok(rows.into_iter().map(job).collect())
-    }
-
-    /// Imports are what commits say of themselves.
-    fn imports(&self, call: &Call, graph: &str) -> Result<Vec<v1::Job>, Status> {
-        let (target, options) = self.target(call, graph, read_only())?;
-        let last = self.rows(&target, &options, LAST_COMMIT, &Parameters::new())?;
-        let last = last.first().and_then(|row| number(row, 0)).unwrap_or(0);
-        let jobs =
-            jobs_up_to(&target.graph, last).map_err(|error| status::of_query(&error.into(), ""))?;
-        let rows = self.rows(&target, &options, IMPORTS, &given([("jobs", jobs)]))?;
-        let mut running = self.running_imports();
-        if let Some(cluster) = self
-            .shared
-            .cluster
-            .as_ref()
-            .filter(|_| !target.graph.is_leading())
-        {
-            running.extend(cluster.imports_elsewhere().map_err(Status::unavailable)?);
-        }
-        let state = |id: &String| match running.get(id) {
-            None => JobState::AtRest,
-            Some(true) => JobState::Ending,
-            Some(false) => JobState::Running,
-        };
-        let job = |row: Vec<Output>| v1::Job {
-            job_id: format!("import:{graph}:{}", text(&row, 0)),
-            kind: JobKind::Import.into(),
-            state: state(&format!("import:{graph}:{}", text(&row, 0))).into(),
-            graph: graph.to_owned(),
-            subject: text(&row, 1),
-            user: text(&row, 2),
-            started: match row.get(3) {
-                Some(Output::Value(time)) => elements::time(time),
-                _ => None,
-            },
-            steps: number(&row, 4),
-            last_version: number(&row, 5),
-            ..v1::Job::default()
-        };
-        Ok(rows.into_iter().map(job).collect())
-    }
-
-    fn stated_jobs(&self, call: &Call, graph: &str, kind: JobKind) -> Result<Vec<v1::Job>, Status> {
-        let (target, options) = self.target(call, graph, read_only())?;
-        let parameters = given([("kind", Value::string(name_of(kind)))]);
-        let rows = self.rows(&target, &options, STATED, &parameters)?;
-        let job = |row: Vec<Output>| {
-            let (state, trouble) = match &*text(&row, 1) {
-                "running" => (JobState::Running, String::new()),
-                "complete" => (JobState::Complete, String::new()),
-                "cancelled" => (JobState::Cancelled, String::new()),
-                "failed" => (JobState::Failed, text(&row, 8)),
-                _ => (JobState::AtRest, String::new()),
-            };
-            let progress = number(&row, 6).zip(number(&row, 7));
-            v1::Job {
-                job_id: format!("{}:{graph}:{}", name_of(kind), text(&row, 0)),
-                kind: kind.into(),
-                state: state.into(),
-                graph: graph.to_owned(),
-                subject: text(&row, 2),
-                user: text(&row, 3),
-                started: match row.get(4) {
-                    Some(Output::Value(time)) => elements::time(time),
-                    _ => None,
-                },
-                percent: progress.map(|(done, total)| 100.0 * done as f64 / total.max(1) as f64),
-                steps: number(&row, 5),
-                last_version: None,
-                trouble,
-            }
-        };
-        Ok(rows.into_iter().map(job).collect())
-    }
-
     pub(crate) fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
-        let (kind, graph, _) = parts(id).ok_or_else(|| not_found(id))?;
-        let jobs = self.jobs(call, graph, &[kind])?;
-        let found = jobs.into_iter().find(|job| job.job_id == id);
+        let JobId {
+            kind,
+            kind_name,
+            graph,
+            name,
+        } = JobId::parse(id)?;
+        let found = match kind {
+            JobKind::Transaction => {
+                let running = self.jobs(call, "", &[kind])?;
+                running.into_iter().find(|job| job.job_id == id)
+            }
+            _ => self.listed(call, graph, &[kind_name], Some(name))?.pop(),
+        };
         found.ok_or_else(|| not_found(id))
     }
-}
-
-/// The jobs that have made commits up to a version, by name. The other commits are not looked at.
-fn jobs_up_to(graph: &Graph, end: u64) -> Result<Value, GraphError> {
-    let mut jobs = BTreeMap::new();
-    graph.visit_job_steps(|Version(version), step| {
-        if version <= end {
-            let [_, last, steps] = jobs.entry(step.id).or_insert([version, version, 0]);
-            (*last, *steps) = (version, *steps + 1);
-        }
-    })?;
-    let jobs = jobs.into_iter().map(|(name, numbers)| {
-        let [first, last, steps] = numbers.map(integer);
-        Value::map([
-            ("name", Value::String(name)),
-            ("first", first),
-            ("last", last),
-            ("steps", steps),
-        ])
-    });
-    Ok(Value::List(jobs.collect()))
 }
 
 fn read_only() -> Terms {
@@ -310,7 +253,7 @@ impl Jobs for Api {
         request: Request<v1::FollowJobRequest>,
     ) -> Result<Response<Self::FollowJobStream>, Status> {
         let call = Call::of(&request)?;
-        Ok(self.manifest(call, request.into_inner().job_id))
+        Ok(self.manifest(call, request.into_inner()))
     }
 
     async fn list_jobs(
@@ -331,6 +274,7 @@ impl Jobs for Api {
         let mut kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         if kinds.is_empty() {
             kinds.extend(KINDS.map(|(kind, _)| kind));
+            kinds.push(JobKind::Server);
         }
         let listed = self.work(move |api| {
             let jobs = api.jobs(&call, &request.graph, &kinds)?;
@@ -362,8 +306,15 @@ impl Jobs for Api {
         let id = request.into_inner().job_id;
         let cancelled = self.work(move |api| {
             let job = api.job(&call, &id)?;
-            let (kind, _, name) = parts(&id).ok_or_else(|| not_found(&id))?;
-            let (target, options) = api.target(&call, &job.graph, Terms::default())?;
+            let JobId {
+                kind, graph, name, ..
+            } = JobId::parse(&id)?;
+            let graph = if kind == JobKind::Server {
+                graph
+            } else {
+                &job.graph
+            };
+            let (target, options) = api.target(&call, graph, Terms::default())?;
             let (statement, parameters) = match kind {
                 JobKind::Transaction => {
                     let parameters = [("id".to_owned(), Value::string(name))].into();
@@ -373,11 +324,10 @@ impl Jobs for Api {
                     let name = name.replace('`', "``");
                     (format!("DROP INDEX `{name}`"), Parameters::new())
                 }
-                JobKind::Import => return api.cancel_import(&call, &id),
-                _ => {
-                    let parameters = given([("job", name.into()), ("kind", name_of(kind).into())]);
-                    ("CALL graph.cancelJob($job, $kind)".to_owned(), parameters)
-                }
+                _ => (
+                    "CALL job.cancel($id)".to_owned(),
+                    given([("id", id.as_str().into())]),
+                ),
             };
             let rows = api.rows(&target, &options, &statement, &parameters)?;
             let is_gone = kind == JobKind::Transaction

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_identity::period::DAY;
-use retrograph_server::{JobKind, JobProgress};
+use retrograph_server::{JobProgress, job_kinds};
 
 use super::{Forecast, Risk, Warning, date};
 use crate::jobs::Owned;
@@ -22,7 +22,8 @@ impl Forecast<'_, '_, '_> {
             let (jobs, mut adapters) = (owned.jobs()?, BTreeMap::<_, Vec<_>>::new());
             // The job of a run is called `ADAPTER@TIME`.
             for job in jobs.iter().filter(|job| {
-                job.last.kind == JobKind::Adapter && job.last.time >= self.now - WINDOW as i64 * DAY
+                job.last.kind == job_kinds::ADAPTER
+                    && job.last.time >= self.now - WINDOW as i64 * DAY
             }) {
                 adapters
                     .entry(

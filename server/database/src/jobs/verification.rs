@@ -9,7 +9,8 @@ use retrograph_errors::chain;
 use retrograph_graph::ids::Version;
 use retrograph_graph::{Graph, GraphError};
 
-use super::step::{JobKind, JobState, JobStep};
+use super::kinds;
+use super::step::{JobState, JobStep};
 
 /// How long commits are checked for one step.
 const STEP_TIME: Duration = Duration::from_secs(1);
@@ -32,7 +33,7 @@ pub(super) fn first(context: &CallContext<'_>, job: &str) -> JobStep {
     JobStep {
         subject: "store".to_owned(),
         total: Some(version),
-        ..JobStep::first(JobKind::Verification, job, &context.caller.actor, version)
+        ..JobStep::first(kinds::VERIFICATION, job, &context.caller.actor, version)
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{Graph, GraphError};
 
-use super::step::{JobState, JobStep, all_steps};
+use super::step::{JobState, JobStep, all_steps, steps_from};
 
 /// For how long after a step a job counts as running, in microseconds. Those who run one take steps more often.
 const RUNNING_MICROS: i64 = 60_000_000;
@@ -31,7 +31,7 @@ impl JobProgress {
         let mut jobs = BTreeMap::<_, Self>::new();
         all_steps(graph, |last| {
             if is_wanted(&last) {
-                let job = (last.kind, last.job.clone());
+                let job = (last.kind.clone(), last.job.clone());
                 let started = jobs
                     .get(&job)
                     .map_or(SystemTime(last.time), |known| known.started);
@@ -41,11 +41,22 @@ impl JobProgress {
         Ok(jobs.into_values().collect())
     }
 
-    /// `running`, `at rest`, or how it has ended.
+    /// The job of a kind and a name, if it has a step.
+    pub(super) fn find(graph: &Graph, job: (&str, &str)) -> Result<Option<Self>, GraphError> {
+        let mut steps = steps_from(graph, job, 1)?;
+        let started = steps.first().map(|(_, first)| SystemTime(first.time));
+        let found = started.zip(steps.pop());
+        Ok(found.map(|(started, (_, last))| Self { started, last }))
+    }
+
+    /// `running`, `stalled`, `at rest`, or how the job has ended.
     #[must_use]
     pub const fn state(&self, now: SystemTime) -> &'static str {
-        match self.last.state {
-            JobState::Unfinished if now.0 - self.last.time < RUNNING_MICROS => "running",
+        let last = &self.last;
+        let is_durable = last.graph.is_some() && last.member.is_none();
+        match last.state {
+            JobState::Unfinished if is_durable && last.remark.is_some() => "stalled",
+            JobState::Unfinished if is_durable || now.0 - last.time < RUNNING_MICROS => "running",
             JobState::Unfinished => "at rest",
             ended => ended.name(),
         }

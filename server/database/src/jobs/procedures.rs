@@ -11,14 +11,14 @@ use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
-use super::manifest::manifest;
+use super::kinds;
+use super::manifest;
 use super::progress::JobProgress;
-use super::step::{JobKind, JobState, JobStep, last_step};
+use super::step::{JobState, JobStep, last_step};
 use super::verification;
 use crate::database::Database;
 use crate::procedures::{is_true, text};
-use crate::receipts::procedures::ledger_of;
-use crate::receipts::procedures::{int, listing, sees_all};
+use crate::receipts::procedures::{int, ledger_of, listing, sees_all};
 use crate::registry;
 
 /// What is told of a job.
@@ -36,23 +36,41 @@ const COLUMNS: [(&str, Type); 11] = [
     ("started", Type::DateTime),
 ];
 
-pub(in crate::receipts) fn procedures(database: &Arc<Database>) -> [Procedure; 5] {
+pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 6] {
     [
         list(database),
         record(database),
         verify(database),
         cancel(database),
-        manifest(database),
+        manifest::of_graph(database),
+        manifest::of_server(database),
     ]
 }
 
-/// Whether a caller is told of a step.
+/// Whether a caller is told of a step. The jobs of the server are shown to administrators, but not to the auditors of a graph,
+/// because the graph's name may have belonged to another tenant when a job ran.
 pub(super) fn sees(context: &CallContext<'_>, step: &JobStep) -> bool {
-    sees_all(context) || *step.actor == *context.caller.actor
+    let caller = context.caller;
+    let is_own = *step.actor == *caller.actor;
+    match &step.graph {
+        None => is_own || sees_all(context),
+        Some(_) if caller.is_tool => false,
+        Some(graph) => {
+            let authorizer = caller.authorizer.as_ref();
+            is_own || !caller.is_confined && authorizer.is_none_or(|it| !it.is_restricted_on(graph))
+        }
+    }
 }
 
-fn kind(arguments: &[Value], at: usize) -> Result<JobKind, RuntimeError> {
-    text(arguments, at).parse().map_err(RuntimeError::argument)
+/// The kind that an argument names, among those that state their steps in the ledger of a graph.
+pub(super) fn kind(arguments: &[Value], at: usize) -> Result<&'static str, RuntimeError> {
+    let name = text(arguments, at);
+    let mut known = kinds::STATED_IN_GRAPH.into_iter();
+    known.find(|kind| *kind == &*name).ok_or_else(|| {
+        RuntimeError::argument(format!(
+            "{name:?} is none of 'export', 'query', 'verification', 'index' and 'adapter'"
+        ))
+    })
 }
 
 fn refuse(step: &JobStep, last: Option<&JobStep>) -> Result<(), RuntimeError> {
@@ -64,8 +82,8 @@ fn refuse(step: &JobStep, last: Option<&JobStep>) -> Result<(), RuntimeError> {
 
 /// States a step if it is the next of its job.
 fn append(database: &Database, graph: &Graph, step: &mut JobStep) -> Result<(), QueryError> {
-    let _one_at_a_time = database.receipts.stepping.lock();
-    let last = last_step(graph, (step.kind, &step.job), step.step.saturating_sub(1))?;
+    let _one_at_a_time = database.jobs.stepping.lock();
+    let last = last_step(graph, (&step.kind, &step.job), step.step.saturating_sub(1))?;
     refuse(step, last.as_ref())?;
     Ok(step.state_in(graph)?)
 }
@@ -81,14 +99,14 @@ fn list(database: &Arc<Database>) -> Procedure {
         &COLUMNS,
         Box::new(|database, context, _, sink| {
             let graph = &ledger_of(database, context)?;
-            let jobs = JobProgress::all(graph, |step| sees(context, step))?;
+            let jobs = JobProgress::all(graph, |step| step.graph.is_none() && sees(context, step))?;
             let users = registry::users(database.system.graph());
             let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
             for job in jobs {
                 let (state, JobProgress { started, last }) = (job.state(graph.now()), job);
                 let user = users.get(&*last.actor).cloned();
                 sink(vec![
-                    Value::string(last.kind.name()),
+                    Value::string(last.kind),
                     Value::string(last.job),
                     Value::string(state),
                     Value::string(last.subject),
@@ -135,8 +153,7 @@ fn record(database: &Arc<Database>) -> Procedure {
                     "a step, a version or a size is none",
                 )),
             };
-            let kind @ (JobKind::Export | JobKind::Query | JobKind::Adapter) = kind(arguments, 1)?
-            else {
+            let kind @ (kinds::EXPORT | kinds::QUERY | kinds::ADAPTER) = kind(arguments, 1)? else {
                 return Err(RuntimeError::argument("the server states such steps itself").into());
             };
             let (job, version) = (text(arguments, 0), number(3, graph.latest().0)?);
@@ -177,7 +194,7 @@ fn verify(database: &Arc<Database>) -> Procedure {
                 context.read.graph_for("a verification")?,
                 text(arguments, 0),
             );
-            let mut step = match last_step(graph, (JobKind::Verification, &job), 1)? {
+            let mut step = match last_step(graph, (kinds::VERIFICATION, &job), 1)? {
                 None => verification::first(context, &job),
                 Some(last) => {
                     let mut step = JobStep {
@@ -210,29 +227,41 @@ fn cancel(database: &Arc<Database>) -> Procedure {
         2,
         &[("step", Type::Integer)],
         Box::new(|database, context, arguments, sink| {
-            let (graph, kind) = (&ledger_of(database, context)?, kind(arguments, 1)?);
-            if kind == JobKind::Index {
-                return Err(RuntimeError::argument("DROP INDEX ends the build of one").into());
+            let job = (kind(arguments, 1)?, &*text(arguments, 0));
+            match cancel_in_graph(database, context, job)? {
+                Some(step) => sink(vec![Value::Int(step.into())]),
+                None => Ok(()),
             }
-            let one_at_a_time = database.receipts.stepping.lock();
-            let last = last_step(graph, (kind, &text(arguments, 0)), 1)?;
-            let Some(last) = last.filter(|last| sees(context, last)) else {
-                return Ok(());
-            };
-            let caller = context.caller;
-            if caller.is_confined && *last.actor != *caller.actor {
-                let reason = format!("the {kind} `{}` was begun by somebody else", last.job);
-                return Err(Refusal::Forbidden(reason).into());
-            }
-            let mut step = JobStep {
-                state: JobState::Cancelled,
-                remark: Some(format!("by {}", caller.actor)),
-                ..last.next()
-            };
-            refuse(&step, Some(&last))?;
-            step.state_in(graph)?;
-            drop(one_at_a_time);
-            sink(vec![Value::Int(step.step.into())])
         }),
     )
+}
+
+/// States that a job of the caller's graph is cancelled. Returns the number of that step, or `None` if there is no such job.
+pub(super) fn cancel_in_graph(
+    database: &Database,
+    context: &CallContext<'_>,
+    (kind, job): (&str, &str),
+) -> Result<Option<u32>, QueryError> {
+    let graph = &ledger_of(database, context)?;
+    if kind == kinds::INDEX {
+        return Err(RuntimeError::argument("DROP INDEX ends the build of one").into());
+    }
+    let _one_at_a_time = database.jobs.stepping.lock();
+    let last = last_step(graph, (kind, job), 1)?;
+    let Some(last) = last.filter(|last| sees(context, last)) else {
+        return Ok(None);
+    };
+    let caller = context.caller;
+    if caller.is_confined && *last.actor != *caller.actor {
+        let reason = format!("the {kind} `{job}` was begun by somebody else");
+        return Err(Refusal::Forbidden(reason).into());
+    }
+    let mut step = JobStep {
+        state: JobState::Cancelled,
+        remark: Some(format!("by {}", caller.actor)),
+        ..last.next()
+    };
+    refuse(&step, Some(&last))?;
+    step.state_in(graph)?;
+    Ok(Some(step.step))
 }

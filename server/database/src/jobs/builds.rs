@@ -3,7 +3,8 @@
 use retrograph_graph::build::Build;
 use retrograph_graph::{CommitError, Graph, GraphError, IndexBuild};
 
-use super::step::{JobKind, JobState, JobStep, last_step};
+use super::kinds;
+use super::step::{JobState, JobStep, last_step};
 
 /// In how many parts progress is told.
 const PARTS: u64 = 1_000;
@@ -32,7 +33,7 @@ pub(crate) fn record_builds(graph: &Graph) -> Result<(), CommitError> {
 /// The next step of the job of an index, if there is something to tell.
 fn due(graph: &Graph, index: &IndexBuild) -> Result<Option<JobStep>, GraphError> {
     let job = job_of(index);
-    if last_step(graph, (JobKind::Index, &job), u32::MAX)?.is_some() {
+    if last_step(graph, (kinds::INDEX, &job), u32::MAX)?.is_some() {
         return Ok(None);
     }
     let state = match index.build {
@@ -42,7 +43,7 @@ fn due(graph: &Graph, index: &IndexBuild) -> Result<Option<JobStep>, GraphError>
         Build::Populating { .. } => JobState::Unfinished,
     };
     let done = (index.done * PARTS as f64) as u64;
-    let step = match last_step(graph, (JobKind::Index, &job), 1)? {
+    let step = match last_step(graph, (kinds::INDEX, &job), 1)? {
         Some(last) if last.done >= done && state == JobState::Unfinished => return Ok(None),
         Some(last) => last.next(),
         // It was built before steps were stated.
@@ -52,7 +53,7 @@ fn due(graph: &Graph, index: &IndexBuild) -> Result<Option<JobStep>, GraphError>
                 .commit_header(index.created)?
                 .map(|commit| commit.actor);
             let creator = creator.unwrap_or_default();
-            JobStep::first(JobKind::Index, &job, &creator, index.created.0)
+            JobStep::first(kinds::INDEX, &job, &creator, index.created.0)
         }
     };
     Ok(Some(JobStep {

@@ -1,10 +1,7 @@
 //! A step of a job as a leaf of the ledger.
 //!
 //! Its id is `f3 ‖ hash of the job's kind and name(5) ‖ step(4) ‖ hash of the leaf(6)`. The step with which a job ends has the
-//! greatest number there, so that it is found at once.
-
-use std::fmt;
-use std::str::FromStr;
+//! greatest number there, so that it is found at once. A request to cancel a job of the server has the number 0.
 
 use retrograph_graph::entry::Stated;
 use retrograph_graph::{CommitError, Graph, GraphError};
@@ -16,61 +13,8 @@ use crate::receipts::records::{JOB, id_of};
 /// The longest name of a job, of its subject and of a hash.
 const TEXT_BYTES_MAX: usize = 200;
 
-/// What a job does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-#[non_exhaustive]
-pub enum JobKind {
-    /// A client writes a version to a file.
-    Export,
-    /// A client writes the answer of a query to a file.
-    Query,
-    /// The server checks what it stores.
-    Verification,
-    /// The server builds an index.
-    Index,
-    /// A client runs an adapter.
-    Adapter,
-}
-
-impl JobKind {
-    pub(super) const ALL: [Self; 5] = [
-        Self::Export,
-        Self::Query,
-        Self::Verification,
-        Self::Index,
-        Self::Adapter,
-    ];
-
-    /// What it is called.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Export => "export",
-            Self::Query => "query",
-            Self::Verification => "verification",
-            Self::Index => "index",
-            Self::Adapter => "adapter",
-        }
-    }
-}
-
-impl fmt::Display for JobKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
-impl FromStr for JobKind {
-    type Err = String;
-
-    fn from_str(name: &str) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|kind| kind.name() == name);
-        found.ok_or_else(|| {
-            format!("{name:?} is none of 'export', 'query', 'verification', 'index' and 'adapter'")
-        })
-    }
-}
+/// The longest remark that the server states, in bytes.
+const REMARK_BYTES_MAX: usize = 1_000;
 
 /// How a job stands with a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,7 +50,7 @@ impl JobState {
 #[non_exhaustive]
 pub struct JobStep {
     /// What the job does.
-    pub kind: JobKind,
+    pub kind: String,
     /// Its name.
     pub job: String,
     /// Which step it is, from 1 on.
@@ -129,6 +73,12 @@ pub struct JobStep {
     pub state: JobState,
     /// What was found, why it failed, or who cancelled it.
     pub remark: Option<String>,
+    /// The graph that a job of the server concerns. The steps of other jobs are in the ledger of their graph.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub graph: Option<String>,
+    /// The member that runs a job of the server. A durable job has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member: Option<u64>,
 }
 
 /// A step with the number and the data of its leaf.
@@ -142,9 +92,9 @@ impl JobStep {
     }
 
     /// The first step of a job, with which nothing is done.
-    pub(super) fn first(kind: JobKind, job: &str, actor: &str, version: u64) -> Self {
+    pub(super) fn first(kind: &str, job: &str, actor: &str, version: u64) -> Self {
         Self {
-            kind,
+            kind: kind.to_owned(),
             job: job.to_owned(),
             step: 1,
             time: 0,
@@ -156,6 +106,8 @@ impl JobStep {
             sha256: None,
             state: JobState::Unfinished,
             remark: None,
+            graph: None,
+            member: None,
         }
     }
 
@@ -192,25 +144,59 @@ impl JobStep {
         }
     }
 
-    /// Puts it into the ledger, with the time of now.
+    /// Puts the step into the ledger, with the time of now.
     pub(super) fn state_in(&mut self, graph: &Graph) -> Result<(), CommitError> {
         self.time = graph.now().0;
-        let public = serde_json::to_vec(self).expect("texts and numbers can be written");
+        graph.state(vec![self.leaf().stated()])
+    }
+
+    pub(super) fn leaf(&self) -> Leaf {
         let number = match self.state {
             JobState::Unfinished => self.step,
             _ => u32::MAX,
         };
-        let start = start_of(self.kind, &self.job, number);
-        graph.state(vec![Stated {
-            id: id_of(&[&start, &Sha256::digest(&public)[..6]].concat(), 0),
-            public: &public,
-            private: &[],
-        }])
+        Leaf::new((&self.kind, &self.job), number, self)
     }
 }
 
+/// A remark, cut to the length that a step can have.
+pub(super) fn remark(text: &str) -> String {
+    text[..text.floor_char_boundary(REMARK_BYTES_MAX)].to_owned()
+}
+
+/// A leaf about a job. Stating the same leaf again changes nothing.
+pub(super) struct Leaf {
+    id: [u8; 16],
+    data: Vec<u8>,
+}
+
+impl Leaf {
+    pub(super) fn new((kind, job): (&str, &str), number: u32, content: &impl Serialize) -> Self {
+        let data = serde_json::to_vec(content).expect("texts and numbers can be written");
+        let start = start_of(kind, job, number);
+        let id = id_of(&[&start, &Sha256::digest(&data)[..6]].concat(), 0);
+        Self { id, data }
+    }
+
+    pub(super) fn stated(&self) -> Stated<'_> {
+        Stated {
+            id: self.id,
+            public: &self.data,
+            private: &[],
+        }
+    }
+}
+
+/// The first and the last id that the leaves of a job with some numbers can have.
+pub(super) fn ids_of((kind, job): (&str, &str), first: u32, last: u32) -> [[u8; 16]; 2] {
+    [
+        id_of(&start_of(kind, job, first), 0),
+        id_of(&start_of(kind, job, last), 0xff),
+    ]
+}
+
 /// What the id of a step begins with.
-fn start_of(kind: JobKind, job: &str, step: u32) -> Vec<u8> {
+fn start_of(kind: &str, job: &str, step: u32) -> Vec<u8> {
     let hash = Sha256::digest(format!("{kind}:{job}"));
     [&[JOB], &hash[..5], &step.to_be_bytes()].concat()
 }
@@ -230,18 +216,15 @@ fn each_step(
 }
 
 /// The steps of a job from one on with their ids, in their order; that with which it ended in any case.
-fn steps_from(
+pub(super) fn steps_from(
     graph: &Graph,
-    (kind, job): (JobKind, &str),
+    (kind, job): (&str, &str),
     first: u32,
 ) -> Result<Vec<([u8; 16], JobStep)>, GraphError> {
-    let bounds = [
-        id_of(&start_of(kind, job, first), 0),
-        id_of(&start_of(kind, job, u32::MAX), 0xff),
-    ];
+    let bounds = ids_of((kind, job), first, u32::MAX);
     let mut found = Vec::new();
     each_step(graph, bounds, |id, step| {
-        if (step.kind, &*step.job) == (kind, job) {
+        if (&*step.kind, &*step.job) == (kind, job) {
             found.push((id, step));
         }
     })?;
@@ -251,7 +234,7 @@ fn steps_from(
 /// The last step of a job, if that is `least` or a later one, or the job has ended.
 pub(super) fn last_step(
     graph: &Graph,
-    job: (JobKind, &str),
+    job: (&str, &str),
     least: u32,
 ) -> Result<Option<JobStep>, GraphError> {
     Ok(steps_from(graph, job, least)?.pop().map(|(_, step)| step))
@@ -260,7 +243,7 @@ pub(super) fn last_step(
 /// The steps of a job from one on, in their order.
 pub(super) fn steps(
     graph: &Graph,
-    job: (JobKind, &str),
+    job: (&str, &str),
     first: u32,
 ) -> Result<Vec<Found>, GraphError> {
     let mut found = Vec::new();
@@ -288,9 +271,6 @@ mod tests {
         let leaf = r#"{"kind":"export","job":"january","step":2,"time":7,"actor":"ana","version":42,"subject":"state","done":9,"total":null,"sha256":"ab","state":"complete","remark":null}"#;
         let step = JobStep::decode(leaf.as_bytes()).unwrap();
         assert_eq!(serde_json::to_string(&step).unwrap(), leaf);
-        assert_eq!(
-            (step.kind, step.state),
-            (JobKind::Export, JobState::Complete)
-        );
+        assert_eq!((&*step.kind, step.state), ("export", JobState::Complete));
     }
 }

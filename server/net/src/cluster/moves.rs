@@ -1,0 +1,155 @@
+//! Moves of graphs as jobs. A move is complete when the graph's voters are the members that are to hold it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use retrograph_engine::RuntimeError;
+use retrograph_errors::chain;
+use retrograph_graph::CommitInfo;
+use retrograph_raft::MemberId;
+use retrograph_runtime::{Schedule, Task};
+use retrograph_server::{DurableJob, JobState, JobStep};
+
+use super::guards::listed;
+use super::{Cluster, PERIOD, SYSTEM};
+
+const KIND: &str = "move";
+
+/// Some members for each graph.
+type Placement = BTreeMap<Arc<str>, BTreeSet<MemberId>>;
+
+/// The last step of a move, and the present name of its graph unless that was dropped.
+type Move = (JobStep, Option<Arc<str>>);
+
+/// Registers the kind, and starts the task that follows the moves on the leader of the cluster.
+pub(super) fn start(cluster: &Cluster) -> io::Result<Task> {
+    let cancelling = cluster.this.clone();
+    let cancel = Arc::new(move |_: &_, job: &JobStep, by: CommitInfo| {
+        let cancelled = || {
+            let cluster = cancelling.upgrade().ok_or("this member is stopping")?;
+            let graph = cluster.moved_graph(job)?.ok_or("the graph was dropped")?;
+            cluster.cancel_move(&graph, &by.actor)
+        };
+        Ok(cancelled().map_err(RuntimeError::argument)?)
+    });
+    cluster.database.durable_job_kind(KIND, cancel);
+    let schedule = Schedule::every("moves", PERIOD)
+        .left_after(Duration::from_secs(2))
+        .warns("the progress of a graph move cannot be recorded");
+    let (following, mut seen) = (cluster.this.clone(), None);
+    cluster.database.tasks().start(schedule, move |_| {
+        let Some(cluster) = following.upgrade().filter(|it| it.database.leads()) else {
+            seen = None;
+            return Ok(());
+        };
+        // Finding the unfinished moves reads the ledger, so that is done only after a change.
+        let now = Some(cluster.placements()?);
+        if now != seen {
+            cluster.follow_moves()?;
+            seen = now;
+        }
+        Ok(())
+    })
+}
+
+impl Cluster {
+    /// The members that are to hold each graph, and those that vote on it now.
+    fn placements(&self) -> Result<[Placement; 2], String> {
+        let holders = self.database.holders().map_err(|error| chain(&error))?;
+        Ok([holders, self.voters()])
+    }
+
+    /// The present name of the graph of a move, unless the graph was dropped. The name of the job begins with the graph's group.
+    fn moved_graph(&self, job: &JobStep) -> Result<Option<Arc<str>>, String> {
+        let group = job
+            .job
+            .split('-')
+            .next()
+            .and_then(|group| group.parse().ok());
+        let graphs = self.database.graphs().map_err(|error| chain(&error))?;
+        let found = graphs.into_iter().find(|info| Some(info.group) == group);
+        Ok(found.map(|info| info.name))
+    }
+
+    /// The unfinished moves.
+    fn moves(&self) -> Result<Vec<Move>, String> {
+        let jobs = self
+            .database
+            .unfinished_jobs(KIND)
+            .map_err(|error| chain(&error))?;
+        let with_graph = |job| self.moved_graph(&job).map(|graph| (job, graph));
+        jobs.into_iter().map(with_graph).collect()
+    }
+
+    /// Records how a move stands. With an `end`, the move has ended in that way.
+    fn record_move(
+        &self,
+        (name, actor): (&str, &str),
+        graph: &str,
+        end: Option<(JobState, &str)>,
+    ) -> Result<(), String> {
+        let [mut holders, mut voters] = self.placements()?;
+        let wanted = holders.remove(graph).unwrap_or_default();
+        // A member does not list a graph that has the voters of `system`.
+        let voters = voters.remove(graph).or_else(|| voters.remove(SYSTEM));
+        let voters = voters.unwrap_or_default();
+        let job = DurableJob {
+            kind: KIND,
+            name,
+            graph,
+            subject: &format!("to members {}", listed(&wanted)),
+            actor,
+            progress: (
+                voters.intersection(&wanted).count() as u64,
+                voters.union(&wanted).count() as u64,
+            ),
+            state: match end {
+                Some((state, _)) => state,
+                None if voters == wanted => JobState::Complete,
+                None => JobState::Unfinished,
+            },
+            remark: end.map(|(_, remark)| remark),
+        };
+        self.database
+            .record_job(&job)
+            .map_err(|error| chain(&error))
+    }
+
+    /// Records the move that has just been ordered. It cancels an earlier move of the graph that is not complete.
+    pub(super) fn record_new_move(&self, graph: &str, actor: &str) -> Result<(), String> {
+        let (graph, by) = (self.database.graph_name(graph), format!("by {actor}"));
+        for (job, moved) in self.moves()? {
+            if moved.as_ref() == Some(&graph) {
+                self.record_move(
+                    (&job.job, &job.actor),
+                    &graph,
+                    Some((JobState::Cancelled, &by)),
+                )?;
+            }
+        }
+        let group = self
+            .database
+            .group_named(&graph)
+            .map_err(|error| chain(&error))?;
+        let name = format!("{}-{}", group.0, self.database.system_graph().latest().0);
+        self.record_move((&name, actor), &graph, None)
+    }
+
+    fn follow_moves(&self) -> Result<(), String> {
+        // An order changes the holders first. Until it has ended the earlier move, that move would seem to be complete.
+        let _no_order = self.ordering_move.lock();
+        for (job, graph) in self.moves()? {
+            let end = graph
+                .is_none()
+                .then_some((JobState::Failed, "the graph was dropped"));
+            self.record_move(
+                (&job.job, &job.actor),
+                graph.as_deref().unwrap_or_default(),
+                end,
+            )?;
+        }
+        Ok(())
+    }
+}
