@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use retrograph_cluster::Cluster;
 use retrograph_config::Settings;
 use retrograph_members::{Credentials, MemberNetwork, Options};
-use retrograph_net::Cluster;
 use retrograph_raft::{GroupOptions, MemberId};
 use retrograph_server::{Database, MemberIdentity, OpenOptions};
 use tokio::runtime::Runtime;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use retrograph_admission::Requester;
 use retrograph_bolt::Failure;
+use retrograph_cluster::REMOVED;
 use retrograph_engine::Right;
 use retrograph_engine::{Authorizer, Refusal};
 use retrograph_errors::ErrorCode;
@@ -15,8 +16,6 @@ use retrograph_identity::{
     EVERY_GRAPH, LoginError, Principal, Proof, TokenError, UserAuthorizer,
 };
 use serde::{Deserialize, Serialize};
-
-use crate::cluster::REMOVED;
 
 /// The graph that describes the others.
 const SYSTEM: &str = "system";

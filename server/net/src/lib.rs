@@ -9,25 +9,22 @@
 //! A [`Server`] has a listener for each protocol it is to speak. They share the database, who may connect,
 //! the certificate, the limits and the stop. What is common to protocols is here: whom a client acts for
 //! (`identity`), what its transactions are about (`target`), what it is told of errors (`failures`). What a
-//! protocol adds is in its folder. A server that is a member of a cluster has a [`Cluster`] too.
+//! protocol adds is in its folder. A server that is a member of a cluster has a [`Cluster`](retrograph_cluster::Cluster) too.
 
 mod admission;
 mod authorization;
 pub mod bolt;
-mod bookmark;
 pub mod client_certificate;
-mod cluster;
-mod comparison;
 mod connections;
 mod failures;
 pub mod grpc;
 pub mod http;
 mod identity;
 mod ledger;
-mod members;
 mod metrics;
 mod open_files;
 mod overview;
+mod relayed;
 mod server;
 mod shared_task;
 mod socket;
@@ -40,7 +37,6 @@ pub mod traces;
 mod workers;
 
 pub use admission::TurnOptions;
-pub use cluster::{Cluster, PasswordReset};
 pub use identity::Access;
 pub use open_files::{OpenFiles, allow_most_open_files, allow_open_files};
 pub use retrograph_admission::{Settings as AdmissionSettings, machine_bytes};

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use retrograph_admission::{Admission, SlowLog};
+use retrograph_cluster::{Cluster, troubles};
 use retrograph_extension::{Environment, Extension, Host, Members, Serving};
 use retrograph_identity::DirectoryError;
 use retrograph_server::Database;
@@ -19,10 +20,8 @@ use tracing::{error, info, warn};
 
 use crate::admission::{AdmissionController, SLOW_QUERIES_MAX, TurnOptions};
 use crate::client_certificate::ClientCertificates;
-use crate::cluster::{Cluster, troubles};
 use crate::connections::{Connections, Refusal};
 use crate::identity::Access;
-use crate::members;
 use crate::metrics::{Metrics, Open};
 use crate::overview;
 use crate::socket::{Socket, keep_alive};
@@ -358,7 +357,7 @@ impl Server {
         let host = Host::load(&database, environment, &options.extensions);
         let host = Arc::new(host.map_err(ListenError::Runtime)?);
         if let Some(cluster) = &options.cluster {
-            cluster.host.get_or_init(|| Arc::downgrade(&host));
+            cluster.attach(&host);
         }
         let shared = Arc::new(Shared {
             database,
@@ -372,9 +371,6 @@ impl Server {
         });
         let connections = Connections::new(options.connections_max);
         for procedure in overview::procedures(&shared.turns) {
-            shared.database.engine().register_procedure(procedure);
-        }
-        for procedure in shared.cluster.iter().flat_map(members::procedures) {
             shared.database.engine().register_procedure(procedure);
         }
         let bolt = match options.bolt {
@@ -497,6 +493,10 @@ impl Server {
         } = self;
         let stopped = || stop.subscribe();
         let told = grpc.as_ref().map(|(_, service)| Arc::clone(service));
+        if let Some(cluster) = &shared.cluster {
+            let bolt = bolt.as_ref().map(|(_, service)| Arc::clone(service));
+            crate::relayed::serve(cluster, &shared.access, bolt, told.clone(), stopped());
+        }
         // Connections that use the API are limited by `connections` too, so some always remain for probes.
         let has_api = http.iter().any(|(_, service)| service.has_api());
         let of_api = if has_api { connections.count().1 } else { 0 };
@@ -515,9 +515,6 @@ impl Server {
                 let Some((listener, service)) = bolt else {
                     return std::future::pending().await;
                 };
-                if let Some(cluster) = &shared.cluster {
-                    cluster.serve_bolt(Arc::clone(&service), stopped());
-                }
                 let stopping = stopped();
                 let serve = move |socket, peer, refusal| {
                     Arc::clone(&service).serve(socket, peer, refusal, stopping.clone())
@@ -529,9 +526,6 @@ impl Server {
                     return std::future::pending().await;
                 };
                 service.announce(true).await;
-                if let Some(cluster) = &shared.cluster {
-                    cluster.serve_grpc(Arc::clone(&service), stopped());
-                }
                 let stopping = stopped();
                 let serve = move |socket, peer, refusal| {
                     Arc::clone(&service).serve(socket, peer, refusal, stopping.clone())

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use retrograph_bolt::Failure;
+use retrograph_cluster::{Cluster, Located, REMOVED, Tag, Writer};
+use retrograph_cluster::{USUAL, bookmark};
 use retrograph_engine::{
     AsOf, CatchUp, Consistency, Listener, Listeners, Origin, QueryError, RunOptions,
 };
@@ -22,19 +24,15 @@ use retrograph_raft::GroupId;
 use retrograph_server::{DatabaseError, Use};
 
 use crate::admission::AdmissionController;
-use crate::cluster::{Cluster, Located, REMOVED, Tag, Writer};
+use crate::failures;
 use crate::identity::Identity;
 use crate::server::Shared;
-use crate::{bookmark, failures};
 
 /// The graph that describes the others. Its nodes are the server's own.
 const SYSTEM: &str = "system";
 
 /// The entry of the metadata with which a client gives up its rights to administer and audit.
 const TOOL: &str = "as_tool";
-
-/// The name that the tools of Neo4j use unless told another.
-pub(crate) const USUAL: &str = "neo4j";
 
 /// What a client says about a transaction.
 #[derive(Clone, Debug, Default)]
@@ -302,7 +300,7 @@ impl Target {
                 _writer: self
                     .group
                     .filter(|_| may_write)
-                    .map(|group| cluster.writers.begin(GroupId(group))),
+                    .map(|group| cluster.begin_writer(GroupId(group))),
                 consistency: Mutex::default(),
             })
         });

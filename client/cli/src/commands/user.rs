@@ -4,12 +4,12 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::Arc;
 
+use retrograph_cluster::PasswordReset;
 use retrograph_daemon::actor;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
 use retrograph_identity::{Directory, Secret, reset_password};
 use retrograph_identity::{Reset, leave_credential, new_password};
 use retrograph_members::{AskError, Credentials};
-use retrograph_net::PasswordReset;
 use retrograph_server::MemberIdentity;
 
 use crate::args::UserAction;

@@ -30,7 +30,7 @@ use super::parameters;
 use crate::target::{Terms, instant_of, read_instant};
 use crate::traces;
 
-/// The key under which a member that passes a transaction on says its [tag](crate::cluster::Tag).
+/// The key under which a member that passes a transaction on says its [tag](retrograph_cluster::Tag).
 pub const TAG: &str = "retrograph.tag";
 
 /// The terms of a transaction.

@@ -33,7 +33,6 @@ mod worker;
 
 pub use parameters::read as read_value;
 pub(crate) use relay::Introduction;
-pub(crate) use routing::Servers;
 pub use service::Options;
 pub(crate) use service::{COMPATIBLE_VERSION, Service, Translated};
 pub(crate) use worker::Counters;

@@ -13,6 +13,8 @@ use retrograph_bolt::client::{Client, ClientError, anonymous};
 use retrograph_bolt::message::request::{Extra, Hello, Mode, Portion, Request};
 use retrograph_bolt::message::response::Received;
 use retrograph_bolt::{Failure, Metadata, Outcome, Value};
+use retrograph_cluster::forwarding::{Addressee, AtStake, Forwarded, unreachable};
+use retrograph_cluster::{Cluster, Leadership, Located, Tag};
 use retrograph_engine::{CancelToken, QueryError};
 use retrograph_errors::ErrorCode;
 use retrograph_members::MemberStream;
@@ -22,9 +24,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::worker::{Client as Caller, Command, Outbox, Reply};
 use super::{extra, summaries};
-use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, unreachable};
-use crate::cluster::{About, Cluster, Leadership, Located, Tag};
 use crate::identity::Recognised;
+use crate::relayed::About;
 
 /// How many bytes of rows are passed on at once.
 const ROWS_BYTES: usize = 64 << 10;

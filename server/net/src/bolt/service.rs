@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use retrograph_bolt::limits::{Limits, MessageLimits};
+use retrograph_cluster::Cluster;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::functions::procedures::components;
 use retrograph_members::MemberStream;
@@ -16,7 +17,6 @@ use super::relay::Introduction;
 use super::routing;
 use super::session::Session;
 use super::worker::Counters;
-use crate::cluster::Cluster;
 use crate::connections::Refusal;
 use crate::identity::Identity;
 use crate::server::Shared;
@@ -112,11 +112,6 @@ impl Service {
             address,
             count: AtomicU64::new(0),
         }
-    }
-
-    /// Who may connect.
-    pub(crate) fn access(&self) -> &crate::identity::Access {
-        &self.shared.access
     }
 
     /// After how many silent seconds drivers give up. Without a cluster they have nowhere else to go.

@@ -3,6 +3,7 @@
 use retrograph_bolt::message::request::NotificationFilter;
 use retrograph_bolt::value::map;
 use retrograph_bolt::{Encoder, Metadata, Value, Version};
+use retrograph_cluster::bookmark::Floor;
 use retrograph_cypher::ast::{Clause, Query, SchemaCommand, ShowSubject, StatementBody};
 use retrograph_engine::Effect;
 use retrograph_engine::plan::Access;
@@ -10,7 +11,6 @@ use retrograph_engine::{Consistency, Summary};
 
 use super::notifications::{DIAGNOSTIC_RECORD, Notification};
 use super::plans;
-use crate::bookmark::Floor;
 use crate::target::Target;
 
 /// How far into a statement a word is looked for that says what it is about.

@@ -7,6 +7,9 @@ use std::time::{Duration, Instant};
 
 use retrograph_bolt::message::request::{Extra, Mode, NotificationFilter, Route, Run};
 use retrograph_bolt::{Action, Dialect, Failure, Metadata, Outcome, Value, Version};
+use retrograph_cluster::Servers;
+use retrograph_cluster::bookmark::{self, Floor};
+use retrograph_cluster::uses_projections;
 use retrograph_engine::{
     CancelToken, OpenTransaction, Origin, QueryError, Reservation, RunOptions,
 };
@@ -17,11 +20,8 @@ use tokio::sync::mpsc::error::TrySendError;
 
 use super::opened::Opened;
 use super::relay::Relay;
-use super::routing::Servers;
 use super::stream::{self, Ended, Finished, Stream};
 use super::{extra, parameters, routing, summaries};
-use crate::bookmark::{self, Floor};
-use crate::cluster::uses_projections;
 use crate::failures;
 use crate::identity::Identity;
 use crate::metrics::{End, Register, Requests};

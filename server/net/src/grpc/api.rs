@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use retrograph_bolt::Failure;
+use retrograph_cluster::Tag;
 use retrograph_engine::{CancelToken, Collected, Output, Parameters, RunOptions};
 use retrograph_errors::ErrorCode;
 use retrograph_raft::MemberId;
@@ -24,7 +25,6 @@ use super::service::Options;
 use super::services::changes::Feeds;
 use super::services::transactions::Open;
 use super::status;
-use crate::cluster::Tag;
 use crate::identity::Identity;
 use crate::server::Shared;
 use crate::target::{Target, Terms};

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 
 use opentelemetry::trace::SpanContext;
 use parking_lot::Mutex;
+use retrograph_cluster::Tag;
 use retrograph_engine::Needs;
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Status};
 
 use super::opaque::Opaque;
 use super::status;
-use crate::cluster::Tag;
 use crate::target::{Caller, Targets};
 
 /// Who calls on a connection, as a service finds it with the request.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use prost_types::Timestamp;
+use retrograph_cluster::bookmark;
 use retrograph_engine::output::element_of;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
@@ -12,7 +13,6 @@ use retrograph_proto::v1::element::Kind;
 use tonic::Status;
 
 use super::{status, values};
-use crate::bookmark;
 
 /// Refuses what is no element id.
 pub fn check_id(text: &str) -> Result<(), Status> {

@@ -8,6 +8,7 @@ use http_body_util::{BodyExt, StreamBody};
 use hyper::body::{Frame, Incoming};
 use prost::Message;
 use retrograph_bolt::Failure;
+use retrograph_cluster::forwarding::{AtStake, Forwarded};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_proto::v1;
@@ -16,7 +17,6 @@ use tonic::body::Body;
 use tonic::codegen::http;
 
 use super::{status, transaction_options};
-use crate::cluster::forwarding::{AtStake, Forwarded};
 
 /// Waits for the answer to begin; fails with the reason if the member is replaced before.
 pub async fn beginning<T>(

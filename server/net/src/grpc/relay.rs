@@ -15,6 +15,9 @@ use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use prost::Message;
 use retrograph_bolt::Failure;
+use retrograph_cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
+use retrograph_cluster::uses_projections;
+use retrograph_cluster::{Cluster, Tag};
 use retrograph_errors::ErrorCode;
 use retrograph_proto::v1;
 use retrograph_raft::MemberId;
@@ -27,10 +30,8 @@ use tonic::codegen::http;
 use super::api::{self, Api};
 use super::services::jobs::JobId;
 use super::{forwarded_answer, limits, status};
-use crate::cluster::forwarding::{Addressee, AtStake, Forwarded, Search};
-use crate::cluster::uses_projections;
-use crate::cluster::{About, Cluster, Tag};
 use crate::identity::Recognised;
+use crate::relayed::About;
 use crate::target::{Caller, Found, Targets};
 
 /// The header that says who calls.

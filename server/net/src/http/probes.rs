@@ -19,11 +19,11 @@ use hyper::body::Bytes;
 use hyper::header::{ALLOW, CACHE_CONTROL, HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
+use retrograph_cluster::troubles;
 use retrograph_errors::ErrorCode;
 
 use super::Topics;
 use super::responses::{JSON, Response, TEXT, text};
-use crate::cluster::troubles;
 use crate::ledger;
 use crate::metrics::{self, End, Open, Requests};
 use crate::server::Shared;

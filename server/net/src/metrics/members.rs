@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::Cluster;
+use retrograph_cluster::Cluster;
 use retrograph_runtime::metrics::{Exposition, Kind};
 
 pub(super) fn write(out: &mut Exposition, cluster: &Cluster) {

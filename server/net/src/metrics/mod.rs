@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
 pub use requests::{End, Register, Requests};
+use retrograph_cluster::{Cluster, troubles};
 use retrograph_extension::Host;
 pub use retrograph_runtime::metrics::CONTENT_TYPE;
 use retrograph_runtime::metrics::{Exposition, Kind};
@@ -19,7 +20,6 @@ use retrograph_server::{Database, GraphStatistics};
 pub use tenants::Tenants;
 
 use crate::admission::AdmissionController;
-use crate::cluster::{Cluster, troubles};
 use crate::traces::Traces;
 
 /// What a server counts.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use prost::Message as _;
+use retrograph_cluster::bookmark::Floor;
 use retrograph_engine::Authorizer;
 use retrograph_engine::plan::Access;
 use retrograph_engine::{
@@ -17,7 +18,6 @@ use retrograph_proto::v1::run_response::Part;
 use retrograph_server::{Receipt, Scope, Wanted};
 use tonic::{Request, Response, Status};
 
-use crate::bookmark::Floor;
 use crate::failures::Source;
 use crate::grpc::api::Api;
 use crate::grpc::caller::Call;

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use prost::Message as _;
+use retrograph_cluster::bookmark;
 use retrograph_engine::{AsOf, CancelToken, Control, Parameters, RunOptions};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::{SystemTime, Version};
@@ -14,7 +15,6 @@ use retrograph_proto::v1::changes_request::Start;
 use retrograph_proto::v1::time_server::Time;
 use tonic::{Request, Response, Status};
 
-use crate::bookmark;
 use crate::grpc::api::Api;
 use crate::grpc::caller::Call;
 use crate::grpc::elements::{change, check_id, commit, element, time};

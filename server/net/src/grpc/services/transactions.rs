@@ -8,6 +8,8 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use retrograph_cluster::bookmark;
+use retrograph_cluster::bookmark::Floor;
 use retrograph_engine::{CancelToken, OpenTransaction, Origin, RunOptions};
 use retrograph_errors::ErrorCode;
 use retrograph_proto::v1;
@@ -17,8 +19,6 @@ use retrograph_server::{Scope, Wanted};
 use tonic::{Request, Response, Status};
 
 use super::query::{Rows, Text, part, summary_of};
-use crate::bookmark;
-use crate::bookmark::Floor;
 use crate::grpc::api::{Api, TAG_MARK};
 use crate::grpc::caller::Call;
 use crate::grpc::responses::RequestStream;

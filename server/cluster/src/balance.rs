@@ -18,7 +18,7 @@ const GAP_MIN: f64 = 10.0;
 
 /// A graph with a leader.
 #[derive(Clone, Debug)]
-pub(super) struct Led {
+pub(crate) struct Led {
     pub group: GroupId,
     pub leader: MemberId,
     /// Its commits per second; none if it is idle.
@@ -36,14 +36,14 @@ struct Work {
 
 /// Chooses one move after the other.
 #[derive(Default)]
-pub(super) struct Moves {
+pub(crate) struct Moves {
     /// Whether the last one was that of a busy graph.
     is_levelling: bool,
 }
 
 impl Moves {
     /// The place of the graph whose move helps most, and its next leader. None if the members are level.
-    pub(super) fn next(&mut self, graphs: &[Led]) -> Option<(usize, MemberId)> {
+    pub(crate) fn next(&mut self, graphs: &[Led]) -> Option<(usize, MemberId)> {
         let best = best_move(graphs, GAP_SHARES[usize::from(self.is_levelling)]);
         self.is_levelling = best.is_some_and(|(place, _)| graphs[place].rate.is_some());
         best

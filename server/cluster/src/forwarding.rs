@@ -3,7 +3,7 @@
 //! A protocol carries the bytes, and this module decides everything else:
 //!
 //! 1. A [`Search`] names the member, and waits for an election while there is none.
-//! 2. A write gets a [tag](super::Tag), and [`AtStake`] says what may be committed once the request is sent.
+//! 2. A write gets a [tag](crate::Tag), and [`AtStake`] says what may be committed once the request is sent.
 //! 3. [`Forwarded::hear`] waits for the answer for as long as the member is not lost.
 //! 4. If it is lost, [`Forwarded::settle`] finds out whether the commit took place, and what the client is told.
 
@@ -16,15 +16,15 @@ use retrograph_errors::ErrorCode;
 use retrograph_raft::MemberId;
 use retrograph_server::Leader;
 
-use super::outcomes::{Commit, Outcome, Sent, commits_once};
-use super::{Cluster, ELECTION_TIME, Located, PAUSE, Tag};
+use crate::outcomes::{Commit, Outcome, Sent, commits_once};
+use crate::{Cluster, ELECTION_TIME, Located, PAUSE, Tag};
 
 /// How often a request that waits for its answer looks whether that can still come.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// Who has to answer a request.
 #[derive(Clone)]
-pub(crate) enum Addressee {
+pub enum Addressee {
     /// The member that leads a graph.
     Leader(Located),
     /// The member that has the transaction or the query that the request is about.
@@ -32,7 +32,7 @@ pub(crate) enum Addressee {
 }
 
 /// The search for an addressee that can be reached.
-pub(crate) struct Search<'s> {
+pub struct Search<'s> {
     cluster: &'s Cluster,
     addressee: &'s Addressee,
     begun: Instant,
@@ -40,7 +40,7 @@ pub(crate) struct Search<'s> {
 
 /// What may have been committed if the answer to a request is lost.
 #[derive(Clone)]
-pub(crate) enum AtStake {
+pub enum AtStake {
     /// Nothing.
     Nothing,
     /// Something that the client may ask for again, such as a part of an import.
@@ -54,21 +54,25 @@ pub(crate) enum AtStake {
 }
 
 /// A request on its way to another member.
-pub(crate) struct Forwarded {
+pub struct Forwarded {
+    /// The member that passes the request on.
     pub cluster: Arc<Cluster>,
-    /// Who is to answer it, and in which role.
+    /// Who is to answer it.
     pub member: MemberId,
+    /// In which role that member is asked.
     pub addressee: Addressee,
+    /// What may have happened if the answer is lost.
     pub at_stake: AtStake,
 }
 
 /// What a client is told if the leader of its graph cannot be reached.
-pub(crate) fn unreachable(leader: MemberId, reason: impl Display) -> Failure {
+pub fn unreachable(leader: MemberId, reason: impl Display) -> Failure {
     let message = format!("member {leader}, which leads the graph, is not reached: {reason}");
     Failure::new(ErrorCode::Unavailable, message)
 }
 
 impl<'s> Search<'s> {
+    /// Begins to look for the member that is to answer.
     pub fn new(cluster: &'s Cluster, addressee: &'s Addressee) -> Self {
         Self {
             cluster,
@@ -115,7 +119,7 @@ impl<'s> Search<'s> {
 impl Cluster {
     /// Does something with the member that leads a graph, if that is another one. While nobody leads, and while that
     /// member cannot be reached, it waits for another to be elected, though not for ever. On a thread that may wait.
-    pub(crate) fn reach_leader<T>(
+    pub fn reach_leader<T>(
         &self,
         graph: &Located,
         reach: impl Fn(MemberId) -> Result<T, Failure>,

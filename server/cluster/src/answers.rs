@@ -1,6 +1,5 @@
 //! What other members ask of this one, and what it does for them.
 
-use crate::identity::Access;
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::sync::{Arc, Weak};
@@ -12,12 +11,12 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_identity::reset_password;
 use retrograph_members::{MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
-use tracing::{info, warn};
+use tracing::info;
 
-use super::guards::listed;
-use super::orders::MoveOrder;
-use super::orders::{Compared, PasswordReset};
-use super::{About, Answer, Cluster, topic};
+use crate::guards::listed;
+use crate::orders::MoveOrder;
+use crate::orders::{Compared, PasswordReset};
+use crate::{Answer, Cluster, topic};
 
 impl Receive for Cluster {
     fn answer(&self, from: MemberId, group: GroupId, request: Request) -> Answer<Response> {
@@ -157,31 +156,17 @@ impl Receive for Cluster {
     }
 
     fn stream(&self, from: MemberId, about: bytes::Bytes, stream: MemberStream) {
-        // What cannot be served ends with the stream.
-        match serde_json::from_slice(&about) {
-            Ok(About::Bolt(introduction)) => {
-                if let Some((service, stop)) = self.bolt.get().cloned() {
-                    self.runtime.spawn(async move {
-                        let served = service.serve_relayed(introduction, stream, stop).await;
-                        if let Err(error) = served {
-                            warn!(%from, error, "a client that another member sent is not served");
-                        }
-                    });
-                }
-            }
-            Ok(About::Grpc) => {
-                if let Some((service, stop)) = self.grpc.get().cloned() {
-                    self.runtime.spawn(service.serve_relayed(stream, stop));
-                }
-            }
-            Err(error) => warn!(%from, %error, "a stream of another member is not understood"),
+        // A stream that cannot be served ends here.
+        if let Some(listeners) = self.listeners.get() {
+            let _runtime = self.runtime.enter();
+            (listeners.serve_relayed)(from, &about, stream);
         }
     }
 }
 
 impl Cluster {
     /// Does what only the member can do that leads `system`.
-    pub(super) fn do_as_leader(&self, topic: &str, question: &str) -> Result<String, String> {
+    pub(crate) fn do_as_leader(&self, topic: &str, question: &str) -> Result<String, String> {
         let member = |text: &str| {
             let id = text.parse().map(MemberId);
             id.map_err(|_| format!("`{text}` is no member"))
@@ -261,11 +246,11 @@ impl Cluster {
     fn reset_password(&self, order: &str) -> Result<String, String> {
         let order: PasswordReset =
             serde_json::from_str(order).map_err(|_| "the request is malformed")?;
-        let (service, _) = self
-            .bolt
+        let listeners = self
+            .listeners
             .get()
             .ok_or("the member that leads is starting; try again")?;
-        let Access::Users(authenticator) = service.access() else {
+        let Some(authenticator) = &listeners.authenticator else {
             return Err("the member that leads runs with --no-auth; start it without".to_owned());
         };
         let password = Some(order.password.into());

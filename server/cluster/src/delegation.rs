@@ -1,6 +1,6 @@
 //! Spreading the leaders of graphs over the members.
 //!
-//! The leader of the cluster watches how often each graph is written, and delegates graphs as [`balance`](super::balance) says. It
+//! The leader of the cluster watches how often each graph is written, and delegates graphs as [`balance`](crate::balance) says. It
 //! tells the next leader, which asks the present one to hand the graph over.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -14,10 +14,10 @@ use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::{GraphInfo, MemberClock, OtherMembers};
 use tracing::{debug, info};
 
-use super::balance::{Led, Moves};
-use super::outcomes::commits_once;
-use super::{Cluster, ELECTION_TIME, Located, MemberState, PATIENCE, PAUSE, PERIOD, topic};
-use crate::target::USUAL;
+use crate::USUAL;
+use crate::balance::{Led, Moves};
+use crate::outcomes::commits_once;
+use crate::{Cluster, ELECTION_TIME, Located, MemberState, PATIENCE, PAUSE, PERIOD, topic};
 
 /// How long a member has to be ready before it gets graphs, so that one which keeps failing gets none.
 const READY_FOR: Duration = Duration::from_secs(10);
@@ -95,7 +95,7 @@ struct Balancer {
 
 /// Whether a statement may use a projection of `gds`. A projection is in the memory of one member, so all such statements go
 /// to the same one. A match within a string costs only the forwarding.
-pub(crate) fn uses_projections(text: &str) -> bool {
+pub fn uses_projections(text: &str) -> bool {
     text.as_bytes()
         .windows(4)
         .any(|window| window.eq_ignore_ascii_case(b"gds."))
@@ -109,8 +109,8 @@ impl Cluster {
     }
 
     /// Whether this member would lead graphs by delegation.
-    pub(super) fn accepts_delegations(&self) -> bool {
-        let is_stopping = self.bolt.get().is_some_and(|(_, stop)| *stop.borrow());
+    pub(crate) fn accepts_delegations(&self) -> bool {
+        let is_stopping = self.listeners.get().is_some_and(|it| *it.stop.borrow());
         let is_drained = || {
             self.database
                 .drained_members()
@@ -124,7 +124,7 @@ impl Cluster {
     }
 
     /// Tells the database what the others have said, and ends the delegations to this member if they no longer apply.
-    pub(super) fn follow_delegations(&self) {
+    pub(crate) fn follow_delegations(&self) {
         let leader = self.leading_member();
         let (mut others, mut is_recalled_by_nobody) = (OtherMembers::default(), false);
         for (member, heard) in self.heard.lock().iter().filter(|(_, heard)| heard.is_up) {
@@ -155,7 +155,7 @@ impl Cluster {
     }
 
     /// Takes the lead of a graph, as the leader of the cluster has ordered.
-    pub(super) fn accept_delegation(&self, group: GroupId) -> Result<(), String> {
+    pub(crate) fn accept_delegation(&self, group: GroupId) -> Result<(), String> {
         if !self.accepts_delegations() {
             return Err("this member leads no further graphs".to_owned());
         }
@@ -165,7 +165,7 @@ impl Cluster {
     }
 
     /// Hands a graph to another member between two writes. Only a recall interrupts a long one.
-    pub(super) fn hand_over(
+    pub(crate) fn hand_over(
         &self,
         group: GroupId,
         to: MemberId,
@@ -183,7 +183,7 @@ impl Cluster {
             .map_err(|error| chain(&error))
     }
 
-    pub(super) fn ask_about_group(
+    pub(crate) fn ask_about_group(
         &self,
         member: MemberId,
         topic: &'static str,
@@ -196,7 +196,7 @@ impl Cluster {
 
     /// Has the leader of the cluster lead a graph if a statement on it may change `system` or uses projections. Returns whether the graph has another
     /// leader now. If it cannot be recalled, the statement fails with its own error. On a thread that may wait.
-    pub(crate) fn recall_for(&self, graph: &Arc<Graph>, text: &str) -> bool {
+    pub fn recall_for(&self, graph: &Arc<Graph>, text: &str) -> bool {
         let database = &self.database;
         let changes_catalog = || {
             retrograph_cypher::is_private(text)

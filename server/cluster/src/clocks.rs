@@ -8,7 +8,7 @@ use retrograph_raft::MemberId;
 use retrograph_server::MemberClock;
 use tracing::warn;
 
-use super::Cluster;
+use crate::Cluster;
 
 /// A slower answer says little of the clock of who gave it.
 const ANSWER_TIME_MAX: Duration = Duration::from_millis(50);
@@ -16,7 +16,7 @@ const ANSWER_TIME_MAX: Duration = Duration::from_millis(50);
 impl Cluster {
     /// When [the clock](retrograph_server::MemberClock) of this member was made by that of another one, which has just
     /// shown a time when it was asked for so long. Without a quick answer that is what it was `before`.
-    pub(super) fn start_by(
+    pub(crate) fn start_by(
         &self,
         member: MemberId,
         shown: i64,
@@ -43,14 +43,14 @@ impl Cluster {
     }
 
     /// By how much a clock is ahead of that of this machine, in microseconds.
-    pub(super) fn clock_offset(&self, start: i64) -> Option<i64> {
+    pub(crate) fn clock_offset(&self, start: i64) -> Option<i64> {
         let clock = self.database.member_clock()?;
         Some(start - clock.start_by_machine())
     }
 
     /// Has the clock of this member go as most do. If the machine's differs from them and this member leads, another
     /// one is to: times are those of the leader.
-    pub(super) fn compare_clocks(&self) {
+    pub(crate) fn compare_clocks(&self) {
         let Some(clock) = self.database.member_clock() else {
             return;
         };

@@ -15,8 +15,9 @@ use retrograph_errors::chain;
 use retrograph_extension::Host;
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_identity::Authenticator;
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
-use retrograph_raft::{MemberId, Peer, Progress, Stamp, explain};
+use retrograph_raft::{GroupId, MemberId, Peer, Progress, Stamp, explain};
 use retrograph_runtime::Task;
 use retrograph_server::{Database, Leader};
 use serde::{Deserialize, Serialize};
@@ -25,28 +26,34 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
-use crate::{bolt, comparison, grpc};
-
 mod answers;
 mod balance;
+pub mod bookmark;
 mod clearing;
 mod clocks;
+mod comparison;
 mod delegation;
-pub(crate) mod forwarding;
+pub mod forwarding;
 mod guards;
 mod leaders;
 mod moves;
 mod orders;
 mod outcomes;
+mod procedures;
+mod routing;
 mod states;
 mod writers;
 
-pub(crate) use delegation::uses_projections;
-pub(crate) use leaders::Located;
+pub use delegation::uses_projections;
+pub use leaders::Located;
 pub use orders::PasswordReset;
-pub(crate) use outcomes::{Leadership, Tag};
-pub(crate) use states::MemberState;
-pub(crate) use writers::Writer;
+pub use outcomes::{Leadership, Tag};
+pub use routing::Servers;
+pub use states::{GraphCopy, MemberState};
+pub use writers::Writer;
+
+/// The name of the graph that the tools of Neo4j use unless told another.
+pub const USUAL: &str = "neo4j";
 
 /// How often members exchange words.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -119,13 +126,20 @@ mod topic {
     pub const OUTCOME: &str = "outcome";
 }
 
-/// What a stream to another member is for.
-#[derive(Serialize, Deserialize)]
-pub(crate) enum About {
-    /// A client of Bolt.
-    Bolt(bolt::Introduction),
-    /// Calls of gRPC, of all clients.
-    Grpc,
+/// Takes the stream of a client that another member passes on, with what that member says about it. It runs within the runtime,
+/// and must not block.
+pub type ServeRelayed = dyn Fn(MemberId, &[u8], MemberStream) + Send + Sync;
+
+/// What the cluster needs of the listeners of its server.
+pub struct Listeners {
+    /// Where drivers reach this member, if it speaks Bolt.
+    pub bolt_address: Option<String>,
+    /// Recognises users, if they log in.
+    pub authenticator: Option<Arc<Authenticator>>,
+    /// Becomes true when the server stops.
+    pub stop: watch::Receiver<bool>,
+    /// Serves the clients of other members.
+    pub serve_relayed: Box<ServeRelayed>,
 }
 
 /// How long another member may take to count the elements of a graph.
@@ -184,17 +198,16 @@ struct Heard {
     start: Option<i64>,
 }
 
-/// See the module.
+/// This member of a cluster.
 pub struct Cluster {
     this: Weak<Self>,
     database: Arc<Database>,
     network: Arc<MemberNetwork>,
     member: MemberId,
     runtime: Handle,
-    bolt: OnceLock<(Arc<bolt::Service>, watch::Receiver<bool>)>,
-    grpc: OnceLock<(Arc<grpc::Service>, watch::Receiver<bool>)>,
+    listeners: OnceLock<Listeners>,
     /// The features of the server, which answer about their own topics.
-    pub(crate) host: OnceLock<Weak<Host>>,
+    host: OnceLock<Weak<Host>>,
     /// Compares the copies of the members.
     comparison: OnceLock<Task>,
     /// Records how far the moves of graphs have come.
@@ -205,7 +218,7 @@ pub struct Cluster {
     /// Those that did not answer the last time, whether or not they ever have.
     silent: Mutex<BTreeSet<MemberId>>,
     leaderships: outcomes::Leaderships,
-    pub(crate) writers: Arc<writers::Writers>,
+    writers: Arc<writers::Writers>,
     /// Whether it takes part in spreading the leaders of graphs.
     balances: AtomicBool,
     /// Whether the clock of its machine differs from those of the others.
@@ -237,8 +250,7 @@ impl Cluster {
             network,
             member,
             runtime,
-            bolt: OnceLock::new(),
-            grpc: OnceLock::new(),
+            listeners: OnceLock::new(),
             host: OnceLock::new(),
             comparison: OnceLock::new(),
             moves: OnceLock::new(),
@@ -347,35 +359,40 @@ impl Cluster {
         cluster
     }
 
-    /// Says where drivers reach this member, and serves those whom another one sends until it stops.
-    pub(crate) fn serve_bolt(&self, service: Arc<bolt::Service>, stop: watch::Receiver<bool>) {
-        // There is one listener for Bolt.
-        let _ = self.bolt.set((service, stop));
+    /// Registers the procedures `cluster.*`, and lets the features of the server answer other members.
+    pub fn attach(self: &Arc<Self>, host: &Arc<Host>) {
+        self.host.get_or_init(|| Arc::downgrade(host));
+        for procedure in procedures::procedures(self) {
+            self.database.engine().register_procedure(procedure);
+        }
     }
 
-    /// Serves calls of gRPC that another member passes on, until it stops.
-    pub(crate) fn serve_grpc(&self, service: Arc<grpc::Service>, stop: watch::Receiver<bool>) {
-        // There is one service for gRPC.
-        let _ = self.grpc.set((service, stop));
+    /// Tells the other members of the listeners, and begins to serve the clients that they pass on. Only the first call counts.
+    pub fn serve(&self, listeners: Listeners) {
+        self.listeners.get_or_init(|| listeners);
+    }
+
+    fn bolt_address(&self) -> Option<String> {
+        self.listeners.get()?.bolt_address.clone()
     }
 
     /// What this member holds.
-    pub(crate) const fn database(&self) -> &Arc<Database> {
+    pub const fn database(&self) -> &Arc<Database> {
         &self.database
     }
 
     /// This member's copy of a graph.
-    pub(crate) fn graph(&self, name: &str) -> Result<Arc<Graph>, String> {
+    pub fn graph(&self, name: &str) -> Result<Arc<Graph>, String> {
         self.database.graph(name).map_err(|error| chain(&error))
     }
 
     /// This member.
-    pub(crate) const fn member(&self) -> MemberId {
+    pub const fn member(&self) -> MemberId {
         self.member
     }
 
     /// Whether a member has answered lately.
-    pub(crate) fn is_up(&self, member: MemberId) -> bool {
+    pub fn is_up(&self, member: MemberId) -> bool {
         let heard = self.heard.lock();
         heard.get(&member).is_some_and(|heard| heard.is_up)
     }
@@ -406,7 +423,7 @@ impl Cluster {
                 .collect(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             clock: MachineClock.now().0,
-            bolt: self.bolt.get().map(|(service, _)| service.advertised()),
+            bolt: self.bolt_address(),
             graphs: graphs
                 .map(|(name, version)| (name.to_string(), version.0))
                 .collect(),
@@ -460,7 +477,7 @@ impl Cluster {
 
     /// Whether all members allow the entries of a [level](retrograph_graph::entry::LEVEL). One that has not answered since
     /// this member started is taken to allow what all did before.
-    pub(crate) fn can_apply(&self, level: u32) -> bool {
+    pub fn can_apply(&self, level: u32) -> bool {
         let agreed = self.database.agreed_level();
         self.common_level(Some(agreed))
             .is_some_and(|common| common >= level)
@@ -580,10 +597,10 @@ impl Cluster {
     }
 
     /// Opens a stream for clients of this member to another one.
-    pub(crate) async fn stream_to(
+    pub async fn stream_to(
         &self,
         to: MemberId,
-        about: &About,
+        about: &(impl Serialize + Sync),
     ) -> Result<MemberStream, String> {
         let peer = self.peer(to)?;
         let about = serde_json::to_vec(about).map_err(|error| error.to_string())?;
@@ -607,7 +624,7 @@ impl Cluster {
 
     /// Has this member's copy of a graph reach all that was acknowledged anywhere. While nobody leads it waits, though
     /// not for ever.
-    pub(crate) fn catch_up(&self, graph: &Arc<Graph>) -> Result<(), String> {
+    pub fn catch_up(&self, graph: &Arc<Graph>) -> Result<(), String> {
         self.with_majority(|| self.database.catch_up(graph).map_err(|error| chain(&error)))
     }
 
@@ -626,13 +643,19 @@ impl Cluster {
         }
     }
 
-    pub(crate) const fn runtime(&self) -> &Handle {
+    /// Notes a transaction that may write the graph of a group, until the result is dropped.
+    pub fn begin_writer(&self, group: GroupId) -> Writer {
+        self.writers.begin(group)
+    }
+
+    /// The runtime of the connections to other members.
+    pub const fn runtime(&self) -> &Handle {
         &self.runtime
     }
 }
 
 /// What keeps a server from serving at the moment, one line for each reason.
-pub(crate) fn troubles(database: &Database) -> Vec<String> {
+pub fn troubles(database: &Database) -> Vec<String> {
     let mut troubles = database.troubles();
     if database.is_removed() {
         troubles.push(REMOVED.to_owned());
@@ -641,7 +664,7 @@ pub(crate) fn troubles(database: &Database) -> Vec<String> {
 }
 
 /// What a member says that does not belong to the cluster any more.
-pub(crate) const REMOVED: &str = "this member was removed from the cluster: stop it, and let it join anew with an empty directory";
+pub const REMOVED: &str = "this member was removed from the cluster: stop it, and let it join anew with an empty directory";
 
 /// The graph that describes the others.
 const SYSTEM: &str = "system";

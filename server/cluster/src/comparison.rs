@@ -16,7 +16,7 @@ use retrograph_runtime::{Schedule, Task, Tasks};
 use serde::{Deserialize, Serialize};
 use tracing::{error, info, warn};
 
-use crate::cluster::{Cluster, Located};
+use crate::{Cluster, Located};
 
 /// How many elements are compared at once.
 const STRETCH_ELEMENTS: u64 = 10_000;

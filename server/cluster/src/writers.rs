@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use retrograph_raft::GroupId;
 
-use super::PAUSE;
+use crate::PAUSE;
 
 /// A writer that has run for so long is a long one. It is also how long the others are waited for.
 const LONG: Duration = Duration::from_secs(1);
@@ -23,13 +23,13 @@ pub(crate) struct Writers {
 }
 
 /// A writer runs until this is dropped.
-pub(crate) struct Writer {
+pub struct Writer {
     writers: Arc<Writers>,
     key: (GroupId, u64),
 }
 
 /// New writers of a graph wait until this is dropped.
-pub(super) struct Held<'w> {
+pub(crate) struct Held<'w> {
     writers: &'w Writers,
     group: GroupId,
 }
@@ -54,13 +54,13 @@ impl Writers {
     }
 
     /// Whether a graph has a writer for which a change of its leader would be costly.
-    pub(super) fn has_long(&self, group: GroupId) -> bool {
+    pub(crate) fn has_long(&self, group: GroupId) -> bool {
         self.oldest(group)
             .is_some_and(|begun| begun.elapsed() >= LONG)
     }
 
     /// Has new writers of a graph wait, and waits a moment for those that run.
-    pub(super) fn hold(&self, group: GroupId) -> Held<'_> {
+    pub(crate) fn hold(&self, group: GroupId) -> Held<'_> {
         self.held.lock().insert(group);
         let begun = Instant::now();
         while self.oldest(group).is_some() && begun.elapsed() < LONG {
@@ -73,7 +73,7 @@ impl Writers {
     }
 
     /// Whether new writers are to wait for a graph, whose group is looked up only if any is held.
-    pub(super) fn is_held(&self, group: impl FnOnce() -> Option<GroupId>) -> bool {
+    pub(crate) fn is_held(&self, group: impl FnOnce() -> Option<GroupId>) -> bool {
         let held = self.held.lock().clone();
         !held.is_empty() && group().is_some_and(|group| held.contains(&group))
     }

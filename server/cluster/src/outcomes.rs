@@ -21,9 +21,9 @@ use retrograph_members::AskError;
 use retrograph_raft::{GroupId, MemberId};
 use serde::{Deserialize, Serialize};
 
-use super::forwarding::unreachable;
-use super::{Cluster, ELECTION_TIME, PATIENCE, topic};
 use crate::bookmark;
+use crate::forwarding::unreachable;
+use crate::{Cluster, ELECTION_TIME, PATIENCE, topic};
 
 /// The [level](retrograph_graph::entry::LEVEL) from which on tokens are remembered for long enough.
 const TOKEN_LEVEL: u32 = 2;
@@ -38,7 +38,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// By what a write that is passed on is found again. As text: `<group>.<leadership>.<token>`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tag {
+    /// The group of the graph that is written.
     pub group: GroupId,
+    /// The leadership under which the write may commit, and its token.
     pub fence: Fence,
 }
 
@@ -70,14 +72,14 @@ impl FromStr for Tag {
 
 /// A write that is on its way to being committed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Sent {
+pub struct Sent {
     tag: Tag,
     at: SystemTime,
 }
 
 /// What became of a write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     Committed(Commit),
     Never,
     Unknown,
@@ -85,7 +87,7 @@ pub(crate) enum Outcome {
 
 /// A commit that has taken place.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Commit {
+pub struct Commit {
     pub version: u64,
     pub time: i64,
     pub bookmark: Option<String>,
@@ -93,7 +95,7 @@ pub(crate) struct Commit {
 
 impl Outcome {
     /// What a client is told in place of the answer that was lost for a reason.
-    pub(crate) fn failure(&self, reason: &str) -> Failure {
+    pub fn failure(&self, reason: &str) -> Failure {
         match self {
             Self::Committed(Commit { version, .. }) => Failure::new(
                 ErrorCode::CommitOutcomeUnknown,
@@ -123,14 +125,14 @@ pub(crate) fn commits_once(text: &str) -> bool {
 
 /// Under which leadership a member writes a graph.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Leadership {
+pub struct Leadership {
     group: u64,
     number: u64,
 }
 
 impl Leadership {
     /// The tag for a write, with the token of its client or one of its own.
-    pub(crate) fn tag(self, token: Option<&str>) -> Tag {
+    pub fn tag(self, token: Option<&str>) -> Tag {
         let fence = Fence {
             leadership: self.number,
             token: token.map_or_else(rand::random, token_of),
@@ -145,12 +147,12 @@ type Told = (Option<Leadership>, Instant);
 
 /// What members said of the graphs that they lead, by name.
 #[derive(Default)]
-pub(super) struct Leaderships(Mutex<HashMap<(MemberId, Arc<str>), Told>>);
+pub(crate) struct Leaderships(Mutex<HashMap<(MemberId, Arc<str>), Told>>);
 
 impl Cluster {
     /// Under which leadership another member writes a graph. None if it would not heed a tag: for `system`, and where it is
     /// too old. On a thread that may wait.
-    pub(crate) fn leadership(
+    pub fn leadership(
         &self,
         member: MemberId,
         graph: &Arc<str>,
@@ -183,7 +185,7 @@ impl Cluster {
     }
 
     /// Tells another member under which leadership this one writes a graph.
-    pub(super) fn tell_leadership(&self, name: &str) -> Result<String, String> {
+    pub(crate) fn tell_leadership(&self, name: &str) -> Result<String, String> {
         let group = self.database.group_named(name);
         let group = group.map_err(|error| chain(&error))?;
         let graph = self.graph(name)?;
@@ -240,7 +242,7 @@ impl Cluster {
     }
 
     /// Tells a member without a copy of the graph what this one knows of a write.
-    pub(super) fn tell_outcome(&self, question: &str) -> Result<String, String> {
+    pub(crate) fn tell_outcome(&self, question: &str) -> Result<String, String> {
         let (tag, at) = question.split_once(' ').ok_or("no instant")?;
         let sent = Sent {
             tag: tag.parse()?,

@@ -7,11 +7,11 @@ use retrograph_graph::Graph;
 use retrograph_raft::{GroupId, MemberId};
 use retrograph_server::Leader;
 
-use super::{Cluster, ELECTION_TIME, Heard, PAUSE};
+use crate::{Cluster, ELECTION_TIME, Heard, PAUSE};
 
 /// A graph as this member knows it.
 #[derive(Clone)]
-pub(crate) enum Located {
+pub enum Located {
     /// Its copy.
     Here(Arc<Graph>),
     /// The name of one that is on other members.
@@ -20,17 +20,17 @@ pub(crate) enum Located {
 
 impl Cluster {
     /// The graph that describes the others.
-    pub(crate) fn system(&self) -> Located {
+    pub fn system(&self) -> Located {
         Located::Here(Arc::clone(self.database.system_graph()))
     }
 
     /// Who leads `system`, and with it the cluster, if anybody does.
-    pub(crate) fn leading_member(&self) -> Option<MemberId> {
+    pub fn leading_member(&self) -> Option<MemberId> {
         self.leader_of(&self.system())
     }
 
     /// Who leads a graph, if anybody does.
-    pub(crate) fn leader_of(&self, graph: &Located) -> Option<MemberId> {
+    pub fn leader_of(&self, graph: &Located) -> Option<MemberId> {
         match self.leadership_of(graph) {
             Leader::Here => Some(self.member),
             // Whoever was the last one counts for the library until there is another.
@@ -40,11 +40,11 @@ impl Cluster {
     }
 
     /// Whether a member did not answer when it was last asked. After a restart, the last leader may never have answered.
-    pub(super) fn was_heard_down(&self, member: MemberId) -> bool {
+    pub(crate) fn was_heard_down(&self, member: MemberId) -> bool {
         self.silent.lock().contains(&member)
     }
 
-    pub(super) fn leadership_of(&self, graph: &Located) -> Leader {
+    pub(crate) fn leadership_of(&self, graph: &Located) -> Leader {
         match graph {
             Located::Here(graph) => match self.database.leader(graph) {
                 Leader::Here if !graph.is_leading() => Leader::Unknown,
@@ -58,7 +58,7 @@ impl Cluster {
     }
 
     /// Whether this member is about to hand a graph over, so that a new writer is to wait for the next leader.
-    pub(super) fn is_handing_over(&self, graph: &Located) -> bool {
+    pub(crate) fn is_handing_over(&self, graph: &Located) -> bool {
         let Located::Here(graph) = graph else {
             return false;
         };
@@ -86,7 +86,7 @@ impl Cluster {
     }
 
     /// Waits until this member leads a graph, if it is about to.
-    pub(crate) fn wait_to_lead(&self, graph: &Arc<Graph>) {
+    pub fn wait_to_lead(&self, graph: &Arc<Graph>) {
         let begun = Instant::now();
         while !graph.is_leading()
             && self.database.is_to_lead(graph)

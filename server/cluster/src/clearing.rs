@@ -12,14 +12,14 @@ use retrograph_raft::Peer;
 use retrograph_server::{Database, MemberInfo, Use};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::{Cluster, REMOVED, topic};
+use crate::{Cluster, REMOVED, topic};
 
 /// How soon what was written is cleared without a client asking for it.
 const PERIOD: Duration = Duration::from_millis(100);
 
 impl Cluster {
     /// Waits until a version of a graph may be read by users here.
-    pub(crate) fn clear(&self, graph: &Arc<Graph>, seen: Version) -> Result<(), String> {
+    pub fn clear(&self, graph: &Arc<Graph>, seen: Version) -> Result<(), String> {
         let database = &self.database;
         let is_known = database.are_users_recent() && seen <= database.cleared(graph);
         if !database.is_removed() && (is_known || database.trusts_stale_users()) {
@@ -32,7 +32,7 @@ impl Cluster {
     }
 
     /// Catches up with `system` if the [lease](Database::RULES_LEASE) has run out.
-    pub(crate) fn confirm_rules(&self, usage: Use) -> Result<(), String> {
+    pub fn confirm_rules(&self, usage: Use) -> Result<(), String> {
         self.database
             .confirm_rules(usage)
             .map_err(|_| match self.database.is_removed() {
@@ -42,7 +42,7 @@ impl Cluster {
     }
 
     /// Has all other members catch up with `system`. If one does not, its lease is waited out.
-    pub(super) fn spread_rules(&self) {
+    pub(crate) fn spread_rules(&self) {
         let end = Instant::now() + Database::RULES_LEASE;
         let Ok(members) = self.database.members() else {
             return std::thread::sleep(Database::RULES_LEASE);
@@ -65,7 +65,7 @@ impl Cluster {
 }
 
 /// Clears what arrives, for as long as the member runs.
-pub(super) async fn keep_clearing(cluster: Weak<Cluster>) {
+pub(crate) async fn keep_clearing(cluster: Weak<Cluster>) {
     loop {
         let Some(database) = cluster.upgrade().map(|it| Arc::clone(&it.database)) else {
             return;

@@ -9,41 +9,42 @@ use retrograph_errors::chain;
 use retrograph_raft::{MemberId, Peer};
 use retrograph_server::{Leader, MemberInfo};
 
-use super::{Cluster, SYSTEM, Status};
-use crate::bolt::Servers;
+use crate::{Cluster, SYSTEM, Servers, Status};
 
 /// A member and how it is.
 #[derive(Clone, Debug)]
-pub(crate) struct MemberState {
-    pub(crate) id: MemberId,
+pub struct MemberState {
+    /// The id of the member.
+    pub id: MemberId,
     pub(crate) address: String,
     pub(crate) bolt: Option<String>,
     pub(crate) version: Option<String>,
-    pub(crate) is_up: bool,
+    /// Whether the member has answered lately.
+    pub is_up: bool,
     /// Whether it votes about all graphs.
     pub(crate) votes: bool,
     /// Whether it is to do without clients.
     pub(crate) is_drained: bool,
     /// By how much its clock is ahead of that of this member, in microseconds.
-    pub(crate) clock_offset: Option<i64>,
+    pub clock_offset: Option<i64>,
     /// The graphs that it has or is to have.
-    pub(crate) graphs: BTreeMap<String, GraphCopy>,
+    pub graphs: BTreeMap<String, GraphCopy>,
 }
 
 /// The copy of a graph that a member has.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct GraphCopy {
+pub struct GraphCopy {
     /// Its latest version, if it is there.
-    pub(crate) version: Option<u64>,
+    pub version: Option<u64>,
     /// Whether the member leads the graph.
-    pub(crate) is_led: bool,
+    pub is_led: bool,
     /// Whether it follows its log no more, so that it answers of its past at most.
     pub(crate) is_stopped: bool,
 }
 
 impl Cluster {
     /// The members, and how each is.
-    pub(crate) fn members(&self) -> Result<Vec<MemberState>, String> {
+    pub fn members(&self) -> Result<Vec<MemberState>, String> {
         let members = self.database.members().map_err(|error| chain(&error))?;
         let drained = self.database.drained_members();
         let drained = drained.map_err(|error| chain(&error))?;
@@ -83,17 +84,13 @@ impl Cluster {
 
     /// Where a graph is served; that of `system` if there is none of the name. If this member listens on all its addresses, it
     /// goes by `found`, the one that its client knows. Otherwise it must not: that may be a name for the whole cluster.
-    pub(crate) fn servers(&self, found: &str, graph: &str) -> Servers {
+    pub fn servers(&self, found: &str, graph: &str) -> Servers {
         let is_wildcard = |address: &String| {
             address
                 .parse::<SocketAddr>()
                 .is_ok_and(|address| address.ip().is_unspecified())
         };
-        let own = self
-            .bolt
-            .get()
-            .map(|(service, _)| service.advertised())
-            .filter(|address| !is_wildcard(address));
+        let own = self.bolt_address().filter(|address| !is_wildcard(address));
         let own = own.as_deref().unwrap_or(found);
         let mut members = self.members().unwrap_or_default();
         let is_known = |member: &MemberState| member.graphs.contains_key(graph);
@@ -150,14 +147,14 @@ impl Cluster {
     }
 
     /// The latest version of a graph that others have told of.
-    pub(crate) fn version_elsewhere(&self, name: &str) -> Option<u64> {
+    pub fn version_elsewhere(&self, name: &str) -> Option<u64> {
         let heard = self.heard.lock();
         let versions = heard.values().map(|heard| heard.status.graphs.get(name));
         versions.flatten().copied().max()
     }
 
     /// The ways to all others that have answered lately.
-    pub(super) fn others_that_are_up(&self) -> Vec<Peer> {
+    pub(crate) fn others_that_are_up(&self) -> Vec<Peer> {
         let members = self.database.members().unwrap_or_default().into_iter();
         let others = members.filter(|member| member.id != self.member && self.is_up(member.id));
         let peer = |member: MemberInfo| Peer {
@@ -205,7 +202,7 @@ fn copies(
 }
 
 /// A member as statements list it.
-pub(super) fn described(member: MemberState) -> ServerDescription {
+pub(crate) fn described(member: MemberState) -> ServerDescription {
     let databases = member.graphs.into_iter();
     ServerDescription {
         id: member.id.to_string().into(),

@@ -12,8 +12,8 @@ use retrograph_raft::MemberId;
 use retrograph_runtime::{Schedule, Task};
 use retrograph_server::{DurableJob, JobState, JobStep};
 
-use super::guards::listed;
-use super::{Cluster, PERIOD, SYSTEM};
+use crate::guards::listed;
+use crate::{Cluster, PERIOD, SYSTEM};
 
 const KIND: &str = "move";
 
@@ -24,7 +24,7 @@ type Placement = BTreeMap<Arc<str>, BTreeSet<MemberId>>;
 type Move = (JobStep, Option<Arc<str>>);
 
 /// Registers the kind, and starts the task that follows the moves on the leader of the cluster.
-pub(super) fn start(cluster: &Cluster) -> io::Result<Task> {
+pub(crate) fn start(cluster: &Cluster) -> io::Result<Task> {
     let cancelling = cluster.this.clone();
     let cancel = Arc::new(move |_: &_, job: &JobStep, by: CommitInfo| {
         let cancelled = || {
@@ -118,7 +118,7 @@ impl Cluster {
     }
 
     /// Records the move that has just been ordered. It cancels an earlier move of the graph that is not complete.
-    pub(super) fn record_new_move(&self, graph: &str, actor: &str) -> Result<(), String> {
+    pub(crate) fn record_new_move(&self, graph: &str, actor: &str) -> Result<(), String> {
         let (graph, by) = (self.database.graph_name(graph), format!("by {actor}"));
         for (job, moved) in self.moves()? {
             if moved.as_ref() == Some(&graph) {

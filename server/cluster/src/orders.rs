@@ -19,15 +19,15 @@ use tokio::time::sleep;
 use tokio::time::timeout;
 use tracing::{debug, info};
 
-use super::{COPY_TIME, Cluster, DIGEST_TIME, ELECTION_TIME, Located, PATIENCE, topic};
 use crate::comparison::Comparison;
 use crate::comparison::{Digested, Question};
+use crate::{COPY_TIME, Cluster, DIGEST_TIME, ELECTION_TIME, Located, PATIENCE, topic};
 
 /// How long to wait before a region is announced again.
 const ANNOUNCING_PAUSE: Duration = Duration::from_secs(1);
 
 /// A comparison as one member tells it to another: the version, the number of elements, and whose copy is equal.
-pub(super) type Compared = (u64, u64, Vec<(u64, Option<bool>)>);
+pub(crate) type Compared = (u64, u64, Vec<(u64, Option<bool>)>);
 
 /// A new password for a user, from the owner of the data directory of a member.
 #[derive(Serialize, Deserialize)]
@@ -47,22 +47,17 @@ impl PasswordReset {
 
 /// Which members are to hold a graph, as one tells another.
 #[derive(Serialize, Deserialize)]
-pub(super) struct MoveOrder {
-    pub(super) graph: String,
+pub(crate) struct MoveOrder {
+    pub(crate) graph: String,
     /// None stands for all.
-    pub(super) members: BTreeSet<u64>,
+    pub(crate) members: BTreeSet<u64>,
     /// Who wants it.
-    pub(super) actor: String,
+    pub(crate) actor: String,
 }
 
 impl Cluster {
     /// Has a member leave, whether it runs or not, as somebody wants it.
-    pub(crate) fn remove(
-        &self,
-        member: MemberId,
-        is_forced: bool,
-        actor: &str,
-    ) -> Result<(), String> {
+    pub fn remove(&self, member: MemberId, is_forced: bool, actor: &str) -> Result<(), String> {
         if !is_forced {
             self.check_removal(member)?;
         }
@@ -105,7 +100,7 @@ impl Cluster {
     }
 
     /// Whether the group of a graph goes on without this member, as the one says that leads it.
-    pub(super) fn has_left(&self, group: GroupId) -> bool {
+    pub(crate) fn has_left(&self, group: GroupId) -> bool {
         self.others_that_are_up().iter().any(|peer| {
             let question = format!("{group} {}", self.member);
             let answer = self.network.ask(peer, topic::LEFT, question.into());
@@ -170,7 +165,7 @@ impl Cluster {
     }
 
     /// Tells all others that are up of a copy of a graph, and waits until they have it. Who cannot make it is sent one.
-    pub(super) fn tell_all(&self, order: &CopyOrder) {
+    pub(crate) fn tell_all(&self, order: &CopyOrder) {
         let Ok(order) = serde_json::to_vec(order) else {
             return;
         };
@@ -234,7 +229,7 @@ impl Cluster {
     }
 
     /// Does what only the member can do that leads `system`, wherever that is. On a thread that may wait.
-    pub(super) fn ask_leader(
+    pub(crate) fn ask_leader(
         &self,
         topic: &'static str,
         question: String,
@@ -243,7 +238,7 @@ impl Cluster {
     }
 
     /// The same for the member that leads a graph.
-    pub(super) fn ask_leader_of(
+    pub(crate) fn ask_leader_of(
         &self,
         graph: &Located,
         topic: &'static str,
@@ -260,7 +255,7 @@ impl Cluster {
     }
 
     /// Hands statements to the member that leads their graph. Without one it fails at once: they are tried again.
-    pub(super) fn forward_statements(
+    pub(crate) fn forward_statements(
         &self,
         graph: &Arc<Graph>,
         message: Vec<u8>,

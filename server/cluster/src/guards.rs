@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use retrograph_errors::chain;
 use retrograph_raft::{MemberId, Peer};
 
-use super::{Cluster, DIGEST_TIME, SYSTEM, topic};
+use crate::{Cluster, DIGEST_TIME, SYSTEM, topic};
 
 type Members = BTreeSet<MemberId>;
 
@@ -15,13 +15,13 @@ fn has_majority(voters: &Members, up: &Members) -> bool {
     voters.intersection(up).count() > voters.len() / 2
 }
 
-pub(super) fn listed<'a>(members: impl IntoIterator<Item = &'a MemberId>) -> String {
+pub(crate) fn listed<'a>(members: impl IntoIterator<Item = &'a MemberId>) -> String {
     Vec::from_iter(members.into_iter().map(MemberId::to_string)).join(", ")
 }
 
 impl Cluster {
     /// The members that answer now, this one included. What was heard a second ago may be of one that has just failed.
-    pub(super) fn probe(&self) -> Result<Members, String> {
+    pub(crate) fn probe(&self) -> Result<Members, String> {
         let members = self.database.members().map_err(|error| chain(&error))?;
         let others = members
             .into_iter()
@@ -44,7 +44,7 @@ impl Cluster {
     }
 
     /// The imports that the other members run now, and whether each is cancelled. On a thread that may wait.
-    pub(super) fn imports_elsewhere(&self) -> Result<BTreeMap<String, bool>, String> {
+    pub(crate) fn imports_elsewhere(&self) -> Result<BTreeMap<String, bool>, String> {
         self.probe()?;
         let heard = self.heard.lock();
         Ok(heard
@@ -70,7 +70,7 @@ impl Cluster {
     }
 
     /// Refuses to remove a member if a graph that has a majority now would have none afterwards.
-    pub(super) fn check_removal(&self, member: MemberId) -> Result<(), String> {
+    pub(crate) fn check_removal(&self, member: MemberId) -> Result<(), String> {
         let up = self.probe()?;
         let mut graphs: Vec<_> = self.voters().into_iter().collect();
         graphs.sort_by_key(|(graph, _)| &**graph != SYSTEM);
@@ -141,7 +141,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn recover_own_graph(&self, graph: &str) -> Result<(), String> {
+    pub(crate) fn recover_own_graph(&self, graph: &str) -> Result<(), String> {
         self.catch_up(self.database.system_graph())?;
         self.database
             .recover_graph(graph)

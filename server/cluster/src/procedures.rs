@@ -10,7 +10,7 @@ use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_raft::MemberId;
 
-use crate::cluster::{Cluster, MemberState};
+use crate::{Cluster, MemberState};
 
 /// What administrators call.
 pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
