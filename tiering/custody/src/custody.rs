@@ -36,6 +36,10 @@ pub struct Feature {
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record::<holds::HoldRecord>()?;
+        registry.record::<erasure::Erasure>()?;
+        registry.record::<keyring::Settings>()?;
+        registry.record::<escrow::Deposit>()?;
         let custody = Custody::attach(registry, Arc::clone(&self.open_store));
         upkeep::start(registry, custody)
     }
@@ -64,9 +68,9 @@ impl Custody {
         registry.procedures_for_users(escrow::entries());
         // The database itself refuses to drop or prune a graph that is under a hold.
         registry.objection(|records, group, change| {
-            let text = "MATCH (h:Hold {group: $group, state: 'active'}) RETURN h {.id} LIMIT 1";
+            let key = [("group", group.to_value()), ("state", "active".into())];
             let is_held = change == GraphChange::Switch
-                && !records.run(text, [("group", group.to_value())])?.is_empty();
+                && !records.find::<holds::HoldRecord>(&key)?.is_empty();
             Ok(is_held.then(|| "a legal hold".to_owned()))
         });
         let cancelling = Arc::clone(&custody);

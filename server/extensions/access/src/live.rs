@@ -206,7 +206,7 @@ impl Reader<'_> {
                     &graph_in_file(self.database, &budget.text("graph")),
                     &budget.text("name"),
                 ],
-                budget_settings(&budget),
+                budget_settings(&budget)?,
             )?;
         }
         Ok(())

@@ -90,7 +90,7 @@ pub(crate) fn canonical(rule: &Rule, value: Value) -> Result<Option<Value>, Quer
         (Kind::Policy, Value::String(text)) => Some(text.trim().into()),
         (Kind::Policy, _) => return Err(refused("a policy is a text in Cedar")),
         (Kind::TenantBudget | Kind::AnalystBudget, Value::Map(settings)) => {
-            Some(budget_settings(&budget_record("", &settings)?))
+            Some(budget_settings(&budget_record("", &settings)?)?)
         }
         (Kind::TenantBudget | Kind::AnalystBudget, _) => {
             return Err(refused("a budget is a table, such as { epsilon = 1.0 }"));

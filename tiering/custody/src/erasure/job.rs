@@ -3,17 +3,21 @@
 use retrograph_engine::QueryError;
 use retrograph_extension::{DurableJob, JobState};
 use retrograph_graph::CommitInfo;
-use retrograph_server::{Database, JobStep, Record};
+use retrograph_server::{Database, JobStep};
 
-use super::{obstacles, remains};
+use super::{Erasure, obstacles, remains};
 use crate::custody::has_records;
 use crate::procedure::refused;
 
 pub(crate) const KIND: &str = "erasure";
 
 /// States how an erasure stands. `actor` counts only for the first step.
-pub(super) fn record(database: &Database, erasure: &Record, actor: &str) -> Result<(), QueryError> {
-    let (done, state, remark) = match &*erasure.text("state") {
+pub(super) fn record(
+    database: &Database,
+    erasure: &Erasure,
+    actor: &str,
+) -> Result<(), QueryError> {
+    let (done, state, remark) = match &*erasure.state {
         "deferred" => {
             let obstacles = obstacles(&database.records()?, erasure)?;
             let remark = format!("it waits for {}", obstacles.join(", "));
@@ -34,9 +38,9 @@ pub(super) fn record(database: &Database, erasure: &Record, actor: &str) -> Resu
     };
     database.record_job(&DurableJob {
         kind: KIND,
-        name: &erasure.text("id"),
-        graph: &erasure.text("graph"),
-        subject: &format!("elements: {}", erasure.texts("elements").len()),
+        name: &erasure.id,
+        graph: &erasure.graph,
+        subject: &format!("elements: {}", erasure.elements.len()),
         actor,
         progress: (done, 2),
         state,
@@ -49,9 +53,7 @@ pub(crate) fn record_all(database: &Database) -> Result<(), QueryError> {
     if !has_records(database, "Erasure") {
         return Ok(());
     }
-    let erasures = database
-        .records()?
-        .run("MATCH (e:Erasure) RETURN properties(e)", [])?;
+    let erasures = database.records()?.find::<Erasure>(&[])?;
     erasures
         .iter()
         .try_for_each(|erasure| record(database, erasure, "system"))
@@ -61,7 +63,7 @@ pub(crate) fn record_all(database: &Database) -> Result<(), QueryError> {
 pub(crate) fn cancel(database: &Database, job: &JobStep, by: CommitInfo) -> Result<(), QueryError> {
     let (erasure, _) = database.change_records(&by, |records| {
         let text = "MATCH (e:Erasure {id: $id, state: 'deferred'}) SET e.state = 'cancelled' RETURN properties(e)";
-        let found = records.run(text, [("id", job.job.as_str().into())])?.pop();
+        let found = records.read(text, [("id", job.job.as_str().into())])?.pop();
         found.ok_or_else(|| refused("the keys of the erasure are destroyed already, so it cannot be cancelled"))
     })?;
     record(database, &erasure, &by.actor)

@@ -1,10 +1,5 @@
 //! Erasure, which destroys the keys of some elements.
 //!
-//! ```text
-//! (:Erasure {id, graph, group, family, elements, keys, sealed, plain, unreached, textDomain, reason, requestedBy, requested,
-//!            state, epoch, erased, finalized, members, backup, writtenOff, earlierBackups})
-//! ```
-//!
 //! An erasure is `deferred` while a hold covers it. It is `erased` once `system` orders its keys destroyed, from when on no
 //! member reads the values. It is `final` once no member and no backup of the keyring has these keys. An
 //! erasure that is withdrawn while it is deferred is `cancelled`.
@@ -23,61 +18,81 @@ use std::sync::Arc;
 use retrograph_engine::QueryError;
 use retrograph_engine::output::element_of;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, Record, Records};
+use retrograph_server::{Database, Field, Records, damaged_record, record};
 
 pub(crate) use self::procedures::procedures;
 use self::reach::{Reach, has_plain_versions};
 pub use self::record::RECORD_TITLE;
 use crate::custody::{has_records, own};
 use crate::keyring::{self, Settled};
-use crate::procedure::{failed, int, list_of, now, refused};
+use crate::procedure::{failed, int, now};
 use crate::{holds, texts};
 
-/// A domain of keys, which `system` stores as a signed number.
-fn domain(erasure: &Record, field: &str) -> Option<u64> {
-    erasure.optional_int(field).map(i64::cast_unsigned)
+record! {
+    /// An erasure. The fields from `epoch` on are set when it is carried out, and when it becomes final.
+    pub(crate) struct Erasure: "Erasure" {
+        "id" => id: Arc<str>,
+        "graph" => graph: Arc<str>,
+        "group" => group: u64,
+        /// The domain of keys that the graph shares with its forks.
+        "family" => family: u64,
+        "elements" => elements: Vec<Arc<str>>,
+        /// The encoded ranges of keys.
+        "keys" => keys: Arc<[u8]>,
+        /// The names of the properties that are sealed, and of those that have plain versions.
+        "sealed" => sealed: Vec<Arc<str>>,
+        "plain" => plain: Vec<Arc<str>>,
+        /// Copies that the keys do not cover. Release 0f86f95a did not record them.
+        "unreached" => unreached: Option<Vec<Arc<str>>>,
+        /// The domain of the keys of query texts, if all texts are erased too.
+        "textDomain" => text_domain: Option<u64>,
+        "reason" => reason: Option<Arc<str>>,
+        "requestedBy" => requested_by: Arc<str>,
+        "requested" => requested: SystemTime,
+        "state" => state: Arc<str>,
+        "epoch" => epoch: Option<u64>,
+        "erased" => erased: Option<SystemTime>,
+        "finalized" => finalized: Option<SystemTime>,
+        /// What the record of the keyring said when the erasure became final.
+        "members" => members: Option<Vec<Arc<str>>>,
+        "backup" => backup: Option<Arc<str>>,
+        "writtenOff" => written_off: Option<Vec<Arc<str>>>,
+        "earlierBackups" => earlier_backups: Option<Vec<Arc<str>>>,
+    }
 }
 
 /// What can give a value back although the keys of an erasure are destroyed.
-fn remains(erasure: &Record) -> BTreeSet<String> {
-    let plain = erasure.texts("plain");
+fn remains(erasure: &Erasure) -> BTreeSet<String> {
     let both = erasure
-        .texts("sealed")
-        .into_iter()
-        .filter(|name| plain.contains(name));
-    let unreached = erasure
-        .texts("unreached")
-        .into_iter()
-        .map(|it| it.to_string());
-    both.map(|name| has_plain_versions(&name))
+        .sealed
+        .iter()
+        .filter(|name| erasure.plain.contains(name));
+    let unreached = erasure.unreached.iter().flatten().map(ToString::to_string);
+    both.map(|name| has_plain_versions(name))
         .chain(unreached)
         .collect()
 }
 
 /// The state of an erasure as it is shown and signed.
-fn state(erasure: &Record) -> Arc<str> {
-    match erasure.text("state") {
-        state if matches!(&*state, "erased" | "final") && !remains(erasure).is_empty() => {
-            "partial".into()
-        }
-        state => state,
+fn state(erasure: &Erasure) -> Arc<str> {
+    match matches!(&*erasure.state, "erased" | "final") && !remains(erasure).is_empty() {
+        true => "partial".into(),
+        false => Arc::clone(&erasure.state),
     }
 }
 
-/// What the elements of a deferred erasure have now, added to what they had when it was requested. They may have got new keys
-/// in a fork meanwhile. Returns the fields that change.
-fn reached_now(database: &Database, erasure: &Record) -> Result<Value, QueryError> {
-    let listed = database.graphs().map_err(failed)?.into_iter();
-    let Some(info) = listed
-        .into_iter()
-        .find(|info| int(info.group) == erasure.value("group"))
-    else {
-        return Ok(Value::map::<&str>([]));
+/// A deferred erasure with what its elements have now, added to what they had when it was requested. They may have got new keys
+/// in a fork meanwhile.
+fn reached_now(database: &Database, erasure: Erasure) -> Result<Erasure, QueryError> {
+    let mut listed = database.graphs().map_err(failed)?.into_iter();
+    let Some(info) = listed.find(|info| info.group == erasure.group) else {
+        return Ok(erasure);
     };
     let elements = erasure
-        .texts("elements")
+        .elements
         .iter()
         .filter_map(|id| element_of(id))
         .collect();
@@ -89,45 +104,31 @@ fn reached_now(database: &Database, erasure: &Record) -> Result<Value, QueryErro
     });
     reach
         .unreached
-        .extend(erasure.texts("unreached").iter().map(ToString::to_string));
-    reach.keys.extend(keys_of(erasure)?);
-    reach.sealed.extend(erasure.texts("sealed"));
-    reach.plain.extend(erasure.texts("plain"));
-    Ok(Value::map([
-        (
-            "keys",
-            Value::Bytes(KeyRange::encode_all(&reach.keys).into()),
-        ),
-        ("sealed", list_of(reach.sealed)),
-        ("plain", list_of(reach.plain)),
-        ("unreached", list_of(reach.unreached)),
-    ]))
-}
-
-fn keys_of(erasure: &Record) -> Result<Vec<KeyRange>, QueryError> {
-    let keys = erasure
-        .bytes("keys")
-        .and_then(|keys| KeyRange::decode_all(&keys));
-    keys.ok_or_else(|| {
-        refused(format!(
-            "the keys of erasure {} cannot be read",
-            erasure.text("id")
-        ))
+        .extend(erasure.unreached.iter().flatten().map(ToString::to_string));
+    reach.keys.extend(keys_of(&erasure)?);
+    reach.sealed.extend(erasure.sealed);
+    reach.plain.extend(erasure.plain);
+    Ok(Erasure {
+        keys: KeyRange::encode_all(&reach.keys).into(),
+        sealed: reach.sealed.into_iter().collect(),
+        plain: reach.plain.into_iter().collect(),
+        unreached: Some(reach.unreached.into_iter().map(Arc::from).collect()),
+        ..erasure
     })
 }
 
+fn keys_of(erasure: &Erasure) -> Result<Vec<KeyRange>, QueryError> {
+    KeyRange::decode_all(&erasure.keys).ok_or_else(|| damaged_record("Erasure", "keys"))
+}
+
 /// What an erasure has to wait for.
-fn obstacles(records: &Records<'_>, erasure: &Record) -> Result<Vec<String>, QueryError> {
-    let elements: HashSet<_> = erasure.texts("elements").into_iter().collect();
-    let mut holds = holds::active_in(records, erasure.value("family"))?;
+fn obstacles(records: &Records<'_>, erasure: &Erasure) -> Result<Vec<String>, QueryError> {
+    let elements: HashSet<_> = erasure.elements.iter().collect();
+    let mut holds = holds::active_in(records, erasure.family)?;
     // Any hold covers the query texts of its graph.
     holds.retain(|hold| {
-        hold.value("elements").is_null()
-            || domain(erasure, "textDomain").is_some()
-            || hold
-                .texts("elements")
-                .iter()
-                .any(|element| elements.contains(element))
+        let covers = |held: &Vec<_>| held.iter().any(|element| elements.contains(element));
+        erasure.text_domain.is_some() || hold.elements.as_ref().is_none_or(covers)
     });
     let mut obstacles = Vec::from_iter(holds.iter().map(holds::named));
     obstacles.dedup();
@@ -144,20 +145,22 @@ fn obstacles(records: &Records<'_>, erasure: &Record) -> Result<Vec<String>, Que
 fn carry_out(
     database: &Database,
     records: &Records<'_>,
-    erasure: &Record,
+    erasure: &Erasure,
 ) -> Result<bool, QueryError> {
     if !obstacles(records, erasure)?.is_empty() {
         return Ok(false);
     }
     let mut ranges = keys_of(erasure)?;
     let keyring = database.keyring().current().map_err(failed)?;
-    let generation = domain(erasure, "family").and_then(|family| keyring.first_key(family));
+    let generation = keyring.first_key(erasure.family);
     ranges.extend(generation.map(|name| KeyRange {
         first: 0,
         ..name.into()
     }));
     ranges.extend(
-        domain(erasure, "textDomain").map(|domain| texts::keys_until(domain, MachineClock.now().0)),
+        erasure
+            .text_domain
+            .map(|domain| texts::keys_until(domain, MachineClock.now().0)),
     );
     let epoch = keyring::order_destruction(database, records, &ranges)?;
     let text =
@@ -165,7 +168,7 @@ fn carry_out(
     records.run(
         text,
         [
-            ("id", erasure.value("id")),
+            ("id", erasure.id.to_value()),
             ("epoch", int(epoch)),
             ("now", now()),
         ],
@@ -180,16 +183,19 @@ pub(crate) fn carry_out_deferred(database: &Database) -> Result<(), QueryError> 
     }
     let text = "MATCH (e:Erasure {state: 'deferred'}) RETURN properties(e) ORDER BY e.requested";
     let mut is_any = false;
-    for erasure in database.records()?.run(text, [])? {
+    for erasure in database.records()?.read(text, [])? {
         if !obstacles(&database.records()?, &erasure)?.is_empty() {
             continue;
         }
-        let fields = reached_now(database, &erasure)?;
-        let by = own(format!("carry out erasure {}", erasure.text("id")));
+        let erasure = reached_now(database, erasure)?;
+        let by = own(format!("carry out erasure {}", erasure.id));
+        let key = [("id", erasure.id.to_value()), ("state", "deferred".into())];
         let (is_erased, _) = database.change_records(&by, |records| {
-            let text = "MATCH (e:Erasure {id: $id, state: 'deferred'}) SET e += $fields RETURN properties(e)";
-            let updated = records.run(text, [("id", erasure.value("id")), ("fields", fields.clone())])?;
-            updated.first().map_or(Ok(false), |erasure| carry_out(database, records, erasure))
+            if records.find::<Erasure>(&key)?.is_empty() {
+                return Ok(false);
+            }
+            records.save(&key, &erasure)?;
+            carry_out(database, records, &erasure)
         })?;
         is_any |= is_erased;
     }
@@ -202,7 +208,7 @@ pub(crate) fn carry_out_deferred(database: &Database) -> Result<(), QueryError> 
 /// Marks the erasures as final that all holders of the keyring have settled.
 pub(crate) fn finalize(
     database: &Database,
-    settings: &Record,
+    settings: &keyring::Settings,
     settled: &[(u64, Result<Settled, String>)],
 ) -> Result<(), QueryError> {
     let epochs = settled
@@ -215,16 +221,16 @@ pub(crate) fn finalize(
         )),
         |records| {
             // A member or a store that was added meanwhile has not been asked.
-            if keyring::settings(records)?.fields() != settings.fields() {
+            if keyring::settings(records)? != *settings {
                 return Ok(());
             }
             let fields = [
                 ("state", "final".into()),
                 ("finalized", now()),
-                ("members", list_of(settings.texts("holders"))),
-                ("backup", settings.value("backup")),
-                ("writtenOff", settings.value("writtenOff")),
-                ("earlierBackups", settings.value("earlierBackups")),
+                ("members", settings.holders.to_value()),
+                ("backup", settings.backup.to_value()),
+                ("writtenOff", settings.written_off.to_value()),
+                ("earlierBackups", settings.earlier_backups.to_value()),
             ];
             let text =
                 "MATCH (e:Erasure {state: 'erased'}) WHERE e.epoch <= $epoch SET e += $fields";

@@ -6,14 +6,15 @@ use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::chain;
+use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::Rows;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, Record, generation_domain, text_domain};
+use retrograph_server::{Database, Field, SystemRecord, datetime, generation_domain, text_domain};
 
 use super::reach::Reach;
-use super::{carry_out, job, obstacles, record, remains, state};
-use crate::procedure::{Call, Declared, failed, int, list_of, new_id, now, refused, texts_type};
+use super::{Erasure, carry_out, job, obstacles, record, remains, state};
+use crate::procedure::{Call, Declared, failed, int, list_of, new_id, refused, texts_type};
 use crate::{elements, holds, keyring, texts};
 
 /// How many elements an erasure may have unless its caller allows more. It cannot be undone, so a query that finds far more
@@ -80,28 +81,27 @@ pub(crate) fn procedures() -> Vec<Declared> {
 }
 
 /// The erasures that the caller may see: all, or the one with an id.
-fn visible(call: &Call<'_, '_>, id: Value) -> Result<Vec<Record>, QueryError> {
+fn visible(call: &Call<'_, '_>, id: Value) -> Result<Vec<Erasure>, QueryError> {
     call.check_audits()?;
     call.database.refresh_users(None);
     let text = "MATCH (e:Erasure) WHERE $id IS NULL OR e.id = $id OPTIONAL MATCH (g:Graph {group: e.group}) \
                 RETURN e {.*, graph: coalesce(g.name, e.graph), isListed: g IS NOT NULL} ORDER BY e.requested DESC";
     let all = call.database.records()?.run(text, [("id", id)])?;
     // The record names elements and properties, which a policy may hide.
-    Ok(call
+    let seen = call
         .audited(all)?
         .into_iter()
-        .filter(|(_, is_restricted)| !is_restricted)
-        .map(|(erasure, _)| erasure)
-        .collect())
+        .filter(|(_, is_restricted)| !is_restricted);
+    seen.map(|(erasure, _)| Erasure::read(&erasure)).collect()
 }
 
 /// What keeps an erasure from being final. `trouble` is what the last attempt has met.
 fn waits_for(
     database: &Database,
-    erasure: &Record,
+    erasure: &Erasure,
     trouble: Option<String>,
 ) -> Result<Vec<String>, QueryError> {
-    let mut all = match &*erasure.text("state") {
+    let mut all = match &*erasure.state {
         "cancelled" => return Ok(Vec::new()),
         "final" => Vec::new(),
         "erased" => vec![trouble.unwrap_or_else(|| {
@@ -115,27 +115,27 @@ fn waits_for(
 
 fn row(
     database: &Database,
-    erasure: &Record,
+    erasure: &Erasure,
     trouble: Option<String>,
 ) -> Result<Vec<Value>, QueryError> {
     let state = state(erasure);
     let mut row = vec![
-        erasure.value("id"),
-        erasure.value("graph"),
+        erasure.id.to_value(),
+        erasure.graph.to_value(),
         Value::String(Arc::clone(&state)),
     ];
     row.extend([
-        int(erasure.texts("elements").len() as u64),
-        erasure.value("sealed"),
-        erasure.value("plain"),
+        int(erasure.elements.len() as u64),
+        erasure.sealed.to_value(),
+        erasure.plain.to_value(),
     ]);
     row.extend([
         list_of(waits_for(database, erasure, trouble)?),
-        erasure.value("requestedBy"),
+        erasure.requested_by.to_value(),
     ]);
-    row.extend(["requested", "erased"].map(|key| erasure.datetime(key)));
+    row.extend([datetime(erasure.requested), datetime(erasure.erased)]);
     row.push(if &*state == "final" {
-        erasure.datetime("finalized")
+        datetime(erasure.finalized)
     } else {
         Value::Null
     });
@@ -170,7 +170,7 @@ fn is_set(options: &Map, name: &str) -> Result<bool, QueryError> {
 }
 
 /// The record of the erasure that a call asks for, as one that is deferred.
-fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
+fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Erasure, QueryError> {
     let (info, text) = (call.graph()?, call.arguments.text(1)?);
     let graph = call.database.recalled_graph(&info.name).map_err(failed)?;
     let limit = match options.get("atMost") {
@@ -217,27 +217,33 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Record, QueryError> {
     let text_domain = graph
         .identity()
         .filter(|_| has_texts)
-        .map(|of| int(text_domain(of.graph)));
-    let [reason] = reason;
-    Ok(Record::of([
-        ("id", new_id().as_str().into()),
-        ("graph", Value::String(Arc::clone(&info.name))),
-        ("group", int(info.group)),
-        ("family", int(generation_domain(&graph))),
-        ("elements", list_of(elements.into_iter().map(element_id))),
-        ("keys", Value::Bytes(KeyRange::encode_all(&keys).into())),
-        ("sealed", list_of(sealed)),
-        ("plain", list_of(plain)),
-        ("unreached", list_of(unreached)),
-        ("textDomain", text_domain.unwrap_or_default()),
-        ("reason", reason),
-        (
-            "requestedBy",
-            Value::String(Arc::clone(&call.context.caller.user)),
-        ),
-        ("requested", now()),
-        ("state", "deferred".into()),
-    ]))
+        .map(|of| text_domain(of.graph));
+    Ok(Erasure {
+        id: new_id().into(),
+        graph: Arc::clone(&info.name),
+        group: info.group,
+        family: generation_domain(&graph),
+        elements: elements
+            .into_iter()
+            .map(|id| Arc::from(element_id(id)))
+            .collect(),
+        keys: KeyRange::encode_all(&keys).into(),
+        sealed: sealed.into_iter().collect(),
+        plain: plain.into_iter().collect(),
+        unreached: Some(unreached.into_iter().map(Arc::from).collect()),
+        text_domain,
+        reason: Field::from_value(&reason[0]),
+        requested_by: Arc::clone(&call.context.caller.user),
+        requested: MachineClock.now(),
+        state: "deferred".into(),
+        epoch: None,
+        erased: None,
+        finalized: None,
+        members: None,
+        backup: None,
+        written_off: None,
+        earlier_backups: None,
+    })
 }
 
 fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
@@ -256,14 +262,10 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     holds::reconcile(database)?;
     let by = call.by(format!(
         "request erasure {} in graph `{}`",
-        erasure.text("id"),
-        erasure.text("graph")
+        erasure.id, erasure.graph
     ));
     let (is_erased, _) = database.change_records(&by, |records| {
-        records.run(
-            "CREATE (e:Erasure) SET e = $erasure",
-            [("erasure", erasure.fields())],
-        )?;
+        records.create(&erasure)?;
         carry_out(database, records, &erasure)
     })?;
     // A step that cannot be stated now is stated by the upkeep, and must not make the erasure look refused.
@@ -277,10 +279,9 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             .err()
             .map(|error| chain(&error));
     }
-    let stored = database.records()?.run(
-        "MATCH (e:Erasure {id: $id}) RETURN properties(e)",
-        [("id", erasure.value("id"))],
-    )?;
+    let stored = database
+        .records()?
+        .find::<Erasure>(&[("id", erasure.id.to_value())])?;
     stored.iter().for_each(record_job);
     stored
         .iter()

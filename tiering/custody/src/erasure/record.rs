@@ -2,11 +2,12 @@
 
 use retrograph_engine::QueryError;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::SystemTime;
 use retrograph_keys::SignedNote;
-use retrograph_server::{Database, Record};
+use retrograph_server::Database;
 use serde_json::json;
 
-use super::domain;
+use super::Erasure;
 use crate::procedure::failed;
 
 /// The first line of a record, which tells it from other notes that the same key signs.
@@ -25,34 +26,31 @@ const STAYS: [&str; 7] = [
 
 pub(super) fn signed(
     database: &Database,
-    erasure: &Record,
+    erasure: &Erasure,
     waits_for: &[String],
 ) -> Result<String, QueryError> {
-    let time = |key| erasure.time(key).map(|time| time.datetime().to_string());
-    let texts = |key| Vec::from_iter(erasure.texts(key).iter().map(ToString::to_string));
-    let (state, has_texts) = (
-        super::state(erasure),
-        domain(erasure, "textDomain").is_some(),
-    );
+    let time = |time: Option<SystemTime>| time.map(|time| time.datetime().to_string());
+    let texts = |texts: &Option<Vec<_>>| texts.clone().unwrap_or_default();
+    let (state, has_texts) = (super::state(erasure), erasure.text_domain.is_some());
     let mut stays = Vec::from(STAYS);
     if !has_texts {
         stays.push("query texts that quote a value without having read or written it, until their retention ends");
     }
     let record = json!({
-        "id": *erasure.text("id"),
-        "graph": *erasure.text("graph"),
+        "id": *erasure.id,
+        "graph": *erasure.graph,
         "state": *state,
         "final": &*state == "final",
         "waitsFor": waits_for,
-        "reason": Some(erasure.text("reason").to_string()).filter(|reason| !reason.is_empty()),
-        "requestedBy": *erasure.text("requestedBy"),
-        "requested": time("requested"),
-        "erased": time("erased"),
-        "finalSince": time("finalized").filter(|_| &*state == "final"),
+        "reason": erasure.reason,
+        "requestedBy": *erasure.requested_by,
+        "requested": time(Some(erasure.requested)),
+        "erased": time(erasure.erased),
+        "finalSince": time(erasure.finalized).filter(|_| &*state == "final"),
         "signed": MachineClock.now().datetime().to_string(),
-        "elements": texts("elements"),
+        "elements": erasure.elements,
         "erases": {
-            "properties": texts("sealed"),
+            "properties": erasure.sealed,
             "where": match super::remains(erasure).is_empty() {
                 true => "every version, member, fork, cold file, archive and backup",
                 false => "the versions that are sealed with these keys; see `stays.copies`",
@@ -63,13 +61,13 @@ pub(super) fn signed(
             },
         },
         "keys": {
-            "epoch": erasure.optional_int("epoch"),
-            "destroyedOnMembers": texts("members"),
-            "destroyedInBackup": Some(erasure.text("backup").to_string()).filter(|url| !url.is_empty()),
-            "copiesWrittenOff": texts("writtenOff"),
-            "earlierBackups": texts("earlierBackups"),
+            "epoch": erasure.epoch,
+            "destroyedOnMembers": texts(&erasure.members),
+            "destroyedInBackup": erasure.backup,
+            "copiesWrittenOff": texts(&erasure.written_off),
+            "earlierBackups": texts(&erasure.earlier_backups),
         },
-        "stays": { "plainProperties": texts("plain"), "copies": super::remains(erasure), "other": stays },
+        "stays": { "plainProperties": erasure.plain, "copies": super::remains(erasure), "other": stays },
     });
     // A note has no control characters, and JSON leaves this one as it is.
     let text = format!("{RECORD_TITLE}\n{record:#}\n").replace('\u{7f}', "\\u007f");

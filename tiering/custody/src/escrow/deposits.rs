@@ -7,12 +7,15 @@ use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_escrow::{Envelope, PublicKey};
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Entry, ForUsers, Principal, Record, Records, Rows};
+use retrograph_server::{Field, datetime, record};
 
 use super::{TAKING_PART, bytes, public_key, receipted, step};
 use crate::OMBUDSPERSON;
-use crate::procedure::{failed, int, list_of, now, refused, texts_type};
+use crate::procedure::{failed, refused, texts_type};
 
 /// The largest content of a deposit. Deposits are in `system`, which every member has.
 pub const DEPOSIT_BYTES_MAX: usize = 8 << 20;
@@ -30,6 +33,23 @@ pub fn deposit_activity(id: &str, commitment: &[u8; 32]) -> String {
         "deposit {id} in escrow with commitment {}",
         hex::encode(commitment)
     )
+}
+
+record! {
+    /// A deposit, without its envelope.
+    pub(crate) struct Deposit: "Deposit" {
+        "id" => id: Arc<str>,
+        "description" => description: Arc<str>,
+        "tenant" => tenant: Arc<str>,
+        "depositor" => depositor: Arc<str>,
+        "depositorName" => depositor_name: Arc<str>,
+        "deposited" => deposited: SystemTime,
+        /// The ids and the names of the custodians, in the order of their shares.
+        "custodians" => custodians: Vec<Arc<str>>,
+        "custodianNames" => custodian_names: Vec<Arc<str>>,
+        "bytes" => bytes: u64,
+        "commitment" => commitment: Arc<str>,
+    }
 }
 
 pub(super) fn entries() -> Vec<Entry> {
@@ -169,20 +189,20 @@ fn deposit(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
                 return Err(refused(format!("one user can deposit {} MiB in all; encrypt documents, and deposit their keys", USER_BYTES_MAX >> 20)));
             }
         }
-        let fields = [
-            ("id", id.as_str().into()),
-            ("description", description.as_str().into()),
-            ("tenant", Value::String(Arc::clone(&user.tenant))),
-            ("depositor", Value::String(Arc::clone(&user.id))),
-            ("depositorName", Value::String(Arc::clone(&user.name))),
-            ("deposited", now()),
-            ("custodians", list_of(custodians)),
-            ("custodianNames", list_of(envelope.custodians.iter().map(|share| &share.name))),
-            ("bytes", int(size)),
-            ("commitment", Value::string(hex::encode(envelope.commitment))),
-        ];
-        let text = "CREATE (d:Deposit), (:DepositEnvelope {id: $fields.id, envelope: $envelope}) SET d = $fields";
-        records.run(text, [("fields", Value::map(fields)), ("envelope", Value::Bytes(envelope.encode().into()))]).map(drop)
+        records.create(&Deposit {
+            id: id.as_str().into(),
+            description: description.as_str().into(),
+            tenant: Arc::clone(&user.tenant),
+            depositor: Arc::clone(&user.id),
+            depositor_name: Arc::clone(&user.name),
+            deposited: MachineClock.now(),
+            custodians,
+            custodian_names: envelope.custodians.iter().map(|share| share.name.as_str().into()).collect(),
+            bytes: size,
+            commitment: hex::encode(envelope.commitment).into(),
+        })?;
+        let text = "CREATE (:DepositEnvelope {id: $id, envelope: $envelope})";
+        records.run(text, [("id", id.as_str().into()), ("envelope", Value::Bytes(envelope.encode().into()))]).map(drop)
     })?;
     Ok(step(call, vec![id.as_str().into()], version))
 }
@@ -195,28 +215,24 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             .roles()?
             .iter()
             .any(|role| &**role == OMBUDSPERSON);
-    let mut all = call.directory.records()?.run(
+    let mut all: Vec<Deposit> = call.directory.records()?.read(
         "MATCH (d:Deposit) RETURN properties(d) ORDER BY d.deposited DESC",
         [],
     )?;
     all.retain(|deposit| {
-        let takes_part =
-            deposit.text("depositor") == user.id || deposit.texts("custodians").contains(&user.id);
-        !caller.is_confined || takes_part || (oversees && deposit.text("tenant") == user.tenant)
+        let takes_part = deposit.depositor == user.id || deposit.custodians.contains(&user.id);
+        !caller.is_confined || takes_part || (oversees && deposit.tenant == user.tenant)
     });
-    let row = |deposit: &Record| {
-        let mut row = Vec::from(
-            [
-                "id",
-                "description",
-                "depositorName",
-                "custodianNames",
-                "bytes",
-            ]
-            .map(|key| deposit.value(key)),
-        );
-        row.extend([deposit.datetime("deposited"), deposit.value("commitment")]);
-        row
+    let row = |deposit: &Deposit| {
+        vec![
+            deposit.id.to_value(),
+            deposit.description.to_value(),
+            deposit.depositor_name.to_value(),
+            deposit.custodian_names.to_value(),
+            deposit.bytes.to_value(),
+            datetime(deposit.deposited),
+            deposit.commitment.to_value(),
+        ]
     };
     Ok(all.iter().map(row).collect())
 }

@@ -1,9 +1,8 @@
 //! Escrow: the procedures `escrow.*`. Clients seal and open the [envelopes](retrograph_escrow); the server keeps them, and
-//! passes each share on only after an ombudsperson has approved.
+//! passes each share on only after an ombudsperson has approved. Beside each [`Deposit`], `system` has these nodes:
 //!
 //! ```text
 //! (:Custodian {user, name, tenant, key, isLocal, enrolled})
-//! (:Deposit {id, description, tenant, depositor, depositorName, deposited, custodians, custodianNames, bytes, commitment})
 //! (:DepositEnvelope {id, envelope})              apart, so that listings do not read it
 //! (:ReleasedShare {request, custodian, share})   sealed to the requester's key
 //! ```
@@ -21,6 +20,7 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Entry};
 
+pub(crate) use self::deposits::Deposit;
 pub use self::deposits::{DEPOSIT_BYTES_MAX, deposit_activity};
 use crate::procedure::{int, receipt, refused};
 

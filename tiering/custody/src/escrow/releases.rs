@@ -8,9 +8,10 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, Parameters, QueryError};
 use retrograph_escrow::{Envelope, PublicKey, SHARE_BYTES};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, ForUsers, Principal, Record, Records, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Principal, Records, Rows};
 use retrograph_server::{Field, datetime};
 
+use super::Deposit;
 use super::{TAKING_PART, bytes, public_key, receipted, step};
 use crate::OMBUDSPERSON;
 use crate::procedure::{failed, list_of, refused, texts_type};
@@ -91,20 +92,14 @@ pub(super) fn entries() -> Vec<Entry> {
     ]
 }
 
-fn deposit_named(records: &Records<'_>, id: &str) -> Result<Option<Record>, QueryError> {
-    Ok(records
-        .run(
-            "MATCH (d:Deposit {id: $id}) RETURN properties(d)",
-            [("id", id.into())],
-        )?
-        .into_iter()
-        .next())
+fn deposit_named(records: &Records<'_>, id: &str) -> Result<Option<Deposit>, QueryError> {
+    Ok(records.find(&[("id", id.into())])?.pop())
 }
 
 /// A request with its deposit.
 struct Release {
     approval: Approval,
-    deposit: Record,
+    deposit: Deposit,
     /// The shares that the custodians have passed on, in their order.
     shares: Vec<Value>,
 }
@@ -124,7 +119,7 @@ impl Release {
                 .find(|it| it.text("custodian") == *custodian)
                 .map_or(Value::Null, |it| it.value("share"))
         };
-        let shares = deposit.texts("custodians").iter().map(share_of).collect();
+        let shares = deposit.custodians.iter().map(share_of).collect();
         Ok(Some(Self {
             approval,
             deposit,
@@ -155,7 +150,7 @@ impl Release {
 
     fn place_of(&self, user: &Principal) -> Option<usize> {
         self.deposit
-            .texts("custodians")
+            .custodians
             .iter()
             .position(|custodian| *custodian == user.id)
     }
@@ -164,8 +159,9 @@ impl Release {
     fn missing(&self) -> Vec<Arc<str>> {
         let names = self
             .deposit
-            .texts("custodianNames")
-            .into_iter()
+            .custodian_names
+            .iter()
+            .cloned()
             .zip(&self.shares);
         names
             .filter(|(_, share)| share.is_null())
@@ -183,7 +179,7 @@ impl Release {
     fn envelope(&self, records: &Records<'_>) -> Result<Arc<[u8]>, QueryError> {
         let found = records.run(
             "MATCH (e:DepositEnvelope {id: $id}) RETURN properties(e)",
-            [("id", self.deposit.value("id"))],
+            [("id", self.deposit.id.to_value())],
         )?;
         found
             .first()
@@ -199,11 +195,11 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         public_key(call, 1)?,
     );
     let deposit = deposit_named(&call.directory.records()?, &id)?
-        .filter(|it| user.is_operator || it.text("tenant") == user.tenant);
+        .filter(|it| user.is_operator || it.tenant == user.tenant);
     let deposit =
         deposit.ok_or_else(|| refused(format!("there is no deposit `{id:.40}` in your tenant")))?;
     let details = [
-        ("description", deposit.value("description")),
+        ("description", deposit.description.to_value()),
         ("recipient", Value::string(key.fingerprint())),
         ("key", Value::Bytes(key.0.into())),
     ];
@@ -211,7 +207,7 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         kind: KIND,
         subject: &id,
         details: Parameters::from(details.map(|(name, value)| (name.to_owned(), value))),
-        tenant: &deposit.text("tenant"),
+        tenant: &deposit.tenant,
         role: OMBUDSPERSON,
         reason: &reason(&call.arguments, 2)?,
         expires: call.arguments.days(3)?,
@@ -236,7 +232,7 @@ fn requests(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         let approval = &release.approval;
         let mut row =
             Vec::from([&approval.id, &approval.state(), &approval.subject].map(Field::to_value));
-        row.push(release.deposit.value("description"));
+        row.push(release.deposit.description.to_value());
         row.extend([&approval.requester_name, &approval.reason].map(Field::to_value));
         row.push(approval.approver_name.to_value());
         row.extend([
@@ -261,7 +257,7 @@ fn share(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let own = &envelope.custodians[release.place_of(&user).unwrap_or(0)];
     let (key, share) = (Value::Bytes(own.key.into()), Value::Bytes(own.share.into()));
     Ok(vec![vec![
-        release.deposit.value("id"),
+        release.deposit.id.to_value(),
         own.name.as_str().into(),
         key,
         share,

@@ -3,32 +3,60 @@
 //! A hold is first an entry of its graph's log, which stops the horizon, and then a record of `system`, which stops erasures,
 //! drops and the pruning of backups. A release goes the other way. [`reconcile`] completes what a crash or a restore has
 //! left in between, always towards keeping the hold.
-//!
-//! ```text
-//! (:Hold {id, case, authority, graph, group, family, fromVersion, fromTime, toVersion, toTime, elements, placedBy, placed,
-//!         state, releasedBy, released, approval})
-//! ```
-//!
-//! `family` is shared by a graph and its forks. `elements` is absent if the whole graph is held.
 
 mod procedures;
 
 use std::sync::Arc;
 
 use retrograph_engine::QueryError;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, Hold};
 use retrograph_raft::GroupId;
 use retrograph_server::{
-    Database, GraphInfo, Record, Records, generation_domain, read_parameters, write_parameters,
+    Database, Field, GraphInfo, Records, SystemRecord, generation_domain, read_parameters, record,
+    write_parameters,
 };
 
 pub(crate) use self::procedures::{procedures, release_entry};
 use crate::custody::own;
 use crate::procedure::{failed, int};
 
-/// The entry for a graph's log. It has all fields of the record that do not depend on the database around the graph.
-fn entry_of(record: &Record) -> Hold {
+record! {
+    /// What a hold says, whichever database its graph is in.
+    pub(crate) struct Terms: "Hold" {
+        "id" => id: Arc<str>,
+        "case" => case: Arc<str>,
+        "authority" => authority: Arc<str>,
+        "fromVersion" => from_version: Version,
+        "fromTime" => from_time: SystemTime,
+        "toVersion" => to_version: Option<Version>,
+        "toTime" => to_time: Option<SystemTime>,
+        /// The ids of the held elements. There are none if the whole graph is held.
+        "elements" => elements: Option<Vec<Arc<str>>>,
+        "placedBy" => placed_by: Arc<str>,
+        "placed" => placed: SystemTime,
+    }
+}
+
+record! {
+    /// What the record of a hold has beside its [`Terms`].
+    pub(crate) struct HoldRecord: "Hold" {
+        "graph" => graph: Arc<str>,
+        "group" => group: u64,
+        /// What the graph shares with its forks.
+        "family" => family: u64,
+        /// `active` or `released`.
+        "state" => state: Arc<str>,
+        "releasedBy" => released_by: Option<Arc<str>>,
+        "released" => released: Option<SystemTime>,
+        "approval" => approval: Option<Arc<str>>,
+    }
+}
+
+/// The entry for a graph's log.
+fn entry_of(terms: &Terms) -> Hold {
+    let record = terms.properties();
     const FIELDS: [&str; 7] = [
         "authority",
         "fromTime",
@@ -42,9 +70,9 @@ fn entry_of(record: &Record) -> Hold {
         .into_iter()
         .map(|name| (name.to_owned(), record.value(name)));
     Hold {
-        id: record.text("id"),
-        case: record.text("case"),
-        from: retrograph_graph::ids::Version(record.count("fromVersion")),
+        id: Arc::clone(&terms.id),
+        case: Arc::clone(&terms.case),
+        from: terms.from_version,
         description: write_parameters(&fields.collect()).into(),
     }
 }
@@ -83,19 +111,15 @@ fn register(
 }
 
 /// The holds in force on a graph and its forks.
-pub(crate) fn active_in(records: &Records<'_>, family: Value) -> Result<Vec<Record>, QueryError> {
+pub(crate) fn active_in(records: &Records<'_>, family: u64) -> Result<Vec<Terms>, QueryError> {
     let text =
         "MATCH (h:Hold {family: $family, state: 'active'}) RETURN properties(h) ORDER BY h.placed";
-    records.run(text, [("family", family)])
+    records.read(text, [("family", family.to_value())])
 }
 
 /// A hold as messages name it.
-pub(crate) fn named(hold: &Record) -> String {
-    format!(
-        "legal hold {} (case {})",
-        hold.text("id"),
-        hold.text("case")
-    )
+pub(crate) fn named(hold: &Terms) -> String {
+    format!("legal hold {} (case {})", hold.id, hold.case)
 }
 
 /// Makes the logs of the open graphs and `system` agree on the holds, as far as this member leads them.
@@ -140,12 +164,12 @@ pub(crate) fn reconcile(database: &Database) -> Result<(), QueryError> {
             .iter()
             .filter(|hold| hold.group == info.group && hold.is_active && is_lacking(&hold.id))
         {
-            let text = "MATCH (h:Hold {id: $id}) RETURN properties(h) LIMIT 1";
-            for record in database
+            if let Some(terms) = database
                 .records()?
-                .run(text, [("id", Value::String(Arc::clone(&hold.id)))])?
+                .find(&[("id", hold.id.to_value())])?
+                .pop()
             {
-                let entry = entry_of(&record);
+                let entry = entry_of(&terms);
                 graph.place_hold(Hold {
                     from: entry.from.max(graph.horizon()),
                     ..entry

@@ -9,17 +9,16 @@ use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, Parameters, QueryError};
 use retrograph_errors::chain;
-use retrograph_graph::ids::Version;
+use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{CommitError, Graph, GraphError};
 use retrograph_identity::{Entry, ForUsers, Rows};
-use retrograph_server::{Database, Record};
+use retrograph_server::{Database, Field, Record, SystemRecord, datetime};
 use tracing::warn;
 
-use super::{entry_of, named, reconcile, register};
-use crate::procedure::{
-    Call, Declared, failed, int, list_of, new_id, now, receipt, refused, texts_type,
-};
+use super::{HoldRecord, Terms, entry_of, named, reconcile, register};
+use crate::procedure::{Call, Declared, failed, int, new_id, now, receipt, refused, texts_type};
 use crate::{Custody, OMBUDSPERSON, elements};
 
 /// The most elements of one hold, which has to fit an entry of the log.
@@ -123,8 +122,13 @@ fn first_version(graph: &Arc<Graph>, options: &Map) -> Result<Version, QueryErro
     }
 }
 
-/// The fields of a record that say which history is held.
-fn period(graph: &Arc<Graph>, options: &Map) -> Result<[(&'static str, Value); 4], QueryError> {
+/// The history that is held.
+struct Period {
+    from: (Version, SystemTime),
+    to: (Option<Version>, Option<SystemTime>),
+}
+
+fn period(graph: &Arc<Graph>, options: &Map) -> Result<Period, QueryError> {
     let from = first_version(graph, options)?;
     let from_time = match from {
         Version(0) => graph.oldest_time()?,
@@ -145,12 +149,10 @@ fn period(graph: &Arc<Graph>, options: &Map) -> Result<[(&'static str, Value); 4
         .map(|to| graph.reached_at(to))
         .transpose()?
         .flatten();
-    Ok([
-        ("fromVersion", int(from.0)),
-        ("fromTime", Value::Int(from_time.0)),
-        ("toVersion", to.map_or(Value::Null, |to| int(to.0))),
-        ("toTime", to_time.map_or(Value::Null, |to| Value::Int(to.0))),
-    ])
+    Ok(Period {
+        from: (from, from_time),
+        to: (to, to_time),
+    })
 }
 
 fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
@@ -169,7 +171,7 @@ fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         ));
     }
     let elements = match options.get("query") {
-        None => Value::Null,
+        None => None,
         Some(Value::String(text)) => {
             let found = elements::find(call, &graph, (text, &options), ELEMENTS_MAX)?;
             let too_many = || {
@@ -177,24 +179,30 @@ fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
                     "the query finds more than {ELEMENTS_MAX} elements; hold the whole graph, or place several holds"
                 ))
             };
-            list_of(found.ok_or_else(too_many)?.into_iter().map(element_id))
+            Some(Vec::from_iter(
+                found
+                    .ok_or_else(too_many)?
+                    .into_iter()
+                    .map(|id| Arc::from(element_id(id))),
+            ))
         }
         Some(_) => return Err(refused("the option `query` is a string")),
     };
     let (id, changing) = (new_id(), call.custody.changing.lock());
     let record = loop {
-        let fields = [
-            ("id", id.as_str().into()),
-            ("case", case.as_str().into()),
-            ("authority", authority.as_str().into()),
-            ("elements", elements.clone()),
-            (
-                "placedBy",
-                Value::String(Arc::clone(&call.context.caller.user)),
-            ),
-            ("placed", now()),
-        ];
-        let record = Record::of(fields.into_iter().chain(period(&graph, &options)?));
+        let Period { from, to } = period(&graph, &options)?;
+        let record = Terms {
+            id: id.as_str().into(),
+            case: case.as_str().into(),
+            authority: authority.as_str().into(),
+            from_version: from.0,
+            from_time: from.1,
+            to_version: to.0,
+            to_time: to.1,
+            elements: elements.clone(),
+            placed_by: Arc::clone(&call.context.caller.user),
+            placed: MachineClock.now(),
+        };
         match graph.place_hold(entry_of(&record)) {
             // Retention came first. What is left is still "all that is kept".
             Err(CommitError::Graph(GraphError::BeforeHorizon { .. }))
@@ -210,7 +218,7 @@ fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let warning = tell_repository(database).map_or(Value::Null, |cause| {
         Value::string(format!("the backup repository does not know of the hold yet, so `backup prune` would not respect it: {cause}"))
     });
-    let (from, to) = (record.datetime("fromTime"), record.datetime("toTime"));
+    let (from, to) = (datetime(record.from_time), datetime(record.to_time));
     Ok(vec![vec![
         id.as_str().into(),
         count(&record),
@@ -231,11 +239,11 @@ fn tell_repository(database: &Database) -> Option<String> {
         .map(|error| chain(&*error))
 }
 
-fn count(hold: &Record) -> Value {
-    match hold.value("elements") {
-        Value::List(elements) => int(elements.len() as u64),
-        _ => Value::Null,
-    }
+fn count(hold: &Terms) -> Value {
+    hold.elements
+        .as_ref()
+        .map(|elements| elements.len() as u64)
+        .to_value()
 }
 
 fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
@@ -244,30 +252,32 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let text = "MATCH (h:Hold) OPTIONAL MATCH (g:Graph {group: h.group}) \
                 RETURN h {.*, graph: coalesce(g.name, h.graph), isListed: g IS NOT NULL} ORDER BY h.placed DESC";
     let holds = call.audited(call.database.records()?.run(text, [])?)?;
-    let row = |(hold, is_restricted): &(Record, bool)| {
-        let mut row =
-            Vec::from(["id", "graph", "case", "authority", "state"].map(|key| hold.value(key)));
+    let row = |(properties, is_restricted): &(Record, bool)| {
+        let (terms, hold) = (Terms::read(properties)?, HoldRecord::read(properties)?);
+        let texts = [
+            &terms.id,
+            &hold.graph,
+            &terms.case,
+            &terms.authority,
+            &hold.state,
+        ];
+        let mut row = Vec::from(texts.map(Field::to_value));
         row.extend([
-            count(hold),
-            hold.datetime("fromTime"),
-            hold.datetime("toTime"),
+            count(&terms),
+            datetime(terms.from_time),
+            datetime(terms.to_time),
+            terms.placed_by.to_value(),
+            datetime(terms.placed),
+            hold.released_by.to_value(),
+            datetime(hold.released),
+            terms.from_version.to_value(),
+            terms.to_version.to_value(),
+            // A policy may hide some of them.
+            terms.elements.filter(|_| !is_restricted).to_value(),
         ]);
-        row.extend([
-            hold.value("placedBy"),
-            hold.datetime("placed"),
-            hold.value("releasedBy"),
-            hold.datetime("released"),
-        ]);
-        row.extend([hold.value("fromVersion"), hold.value("toVersion")]);
-        // A policy may hide some of them.
-        row.push(if *is_restricted {
-            Value::Null
-        } else {
-            hold.value("elements")
-        });
-        row
+        Ok(row)
     };
-    Ok(holds.iter().map(row).collect())
+    holds.iter().map(row).collect()
 }
 
 fn confirm(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
@@ -334,11 +344,11 @@ fn release(
     let changing = custody.changing.lock();
     reconcile(database)?;
     let activity = format!("release legal hold {id:.40}");
-    let ((hold, approval), version) =
+    let (((hold, graph), approval), version) =
         call.directory
             .change_records(&call.actor(), &activity, |records| {
                 let found = records.run(
-                    "MATCH (h:Hold {id: $id, state: 'active'}) RETURN h {.id, .case, .graph}",
+                    "MATCH (h:Hold {id: $id, state: 'active'}) RETURN properties(h)",
                     [("id", id.as_str().into())],
                 )?;
                 let unknown = || {
@@ -346,7 +356,8 @@ fn release(
                         "no hold `{id:.40}` is in force; `SHOW HOLDS` lists the holds"
                     ))
                 };
-                let hold = found.into_iter().next().ok_or_else(unknown)?;
+                let found = found.first().ok_or_else(unknown)?;
+                let hold = (Terms::read(found)?, HoldRecord::read(found)?.graph);
                 let approval = retrograph_approvals::take(records, RELEASE, &id, &user.id)?
                     .map(|(approval, _)| approval);
                 if let Some(approval) = &approval {
@@ -396,7 +407,8 @@ fn release(
             kind: RELEASE,
             subject: &id,
             details: Parameters::from(
-                ["graph", "case"].map(|key| (key.to_owned(), hold.value(key))),
+                [("graph", &graph), ("case", &hold.case)]
+                    .map(|(key, text)| (key.to_owned(), text.to_value())),
             ),
             tenant: &user.tenant,
             role: OMBUDSPERSON,

@@ -12,10 +12,10 @@ use std::io::ErrorKind;
 use retrograph_escrow::{Custodian, Envelope, PublicKey};
 use retrograph_keyring::Keyring;
 use retrograph_objects::Objects;
-use retrograph_server::Record;
 use sha2::{Digest as _, Sha256};
 use url::Url;
 
+use super::Settings;
 use super::text_of;
 use crate::Custody;
 
@@ -57,15 +57,12 @@ pub(super) struct Written {
 }
 
 /// The custodians of the record of a keyring.
-pub(super) fn custodians(settings: &Record) -> Result<[Custodian; 2], String> {
-    let all = settings
-        .texts("custodians")
-        .into_iter()
-        .zip(settings.texts("custodianKeys"));
+pub(super) fn custodians(settings: &Settings) -> Result<[Custodian; 2], String> {
+    let all = settings.custodians.iter().zip(&settings.custodian_keys);
     let all = all.map(|(name, key)| {
         Ok(Custodian {
             name: name.to_string(),
-            key: PublicKey::from_pem(&key)?,
+            key: PublicKey::from_pem(key)?,
         })
     });
     let all: Vec<_> = all
@@ -92,16 +89,16 @@ fn files(store: &Objects, keyring: &Keyring) -> Result<Vec<String>, String> {
 pub(super) fn write(
     custody: &Custody,
     keyring: &Keyring,
-    settings: &Record,
+    settings: &Settings,
     probes: &mut Probes,
 ) -> Result<Written, String> {
-    let store = (custody.open_store)(&settings.text("backup"))?;
+    let store = (custody.open_store)(&settings.backup)?;
     let epoch = format!("{}/{:020}-", keyring.id(), keyring.epoch());
     let digest = Sha256::new_with_prefix("retrograph keyring backup")
         .chain_update(&*keyring.encode())
         .finalize();
     let digest = format!("-{}-", hex::encode(&digest[..8]));
-    let start = format!("{epoch}{:06}{digest}", settings.count("revision"));
+    let start = format!("{epoch}{:06}{digest}", settings.revision);
     let mut names = files(&store, keyring)?;
     if let Some(foreign) = names
         .iter()
@@ -172,10 +169,10 @@ fn remove_unfinished(store: &Objects, keyring: &Keyring, epoch: u64) -> Result<(
 pub(super) fn remove_former(
     custody: &Custody,
     keyring: &Keyring,
-    (settings, written): (&Record, &Written),
+    (settings, written): (&Settings, &Written),
     probes: &mut Probes,
 ) -> Result<(), String> {
-    settings.texts("formerBackups").iter().try_for_each(|url| {
+    settings.former_backups.iter().try_for_each(|url| {
         let store = (custody.open_store)(url)?;
         let names = files(&store, keyring)?;
         // The name is random, so this is the present store under another URL.
@@ -197,12 +194,12 @@ pub(super) fn may_delete_softly(url: &str) -> bool {
 }
 
 /// Refuses to rely on deletions in such stores until an administrator has declared that they keep nothing.
-pub(super) fn check_soft_delete(settings: &Record) -> Result<(), String> {
+pub(super) fn check_soft_delete(settings: &Settings) -> Result<(), String> {
     let (declared, mut urls) = (
-        settings.texts("writtenOff"),
-        settings.texts("formerBackups"),
+        settings.written_off.as_deref().unwrap_or_default(),
+        settings.former_backups.clone(),
     );
-    urls.push(settings.text("backup"));
+    urls.push(settings.backup.clone());
     match urls
         .iter()
         .find(|url| may_delete_softly(url) && !declared.contains(url))

@@ -5,10 +5,10 @@ use std::thread;
 use std::time::Duration;
 
 use retrograph_keyring::Keyring;
-use retrograph_server::{Database, KeyringError, Record};
+use retrograph_server::{Database, KeyringError};
 use serde::{Deserialize, Serialize};
 
-use super::{backup, holders, settings, text_of};
+use super::{Settings, backup, holders, settings, text_of};
 use crate::Custody;
 
 /// The topic of the questions that members have for each other about the keyring.
@@ -75,7 +75,7 @@ pub(crate) fn answer(custody: &Custody, member: u64, question: &[u8]) -> Result<
     }
 }
 
-fn own_settings(database: &Database) -> Result<Record, String> {
+fn own_settings(database: &Database) -> Result<Settings, String> {
     database
         .records()
         .and_then(|records| settings(&records))
@@ -128,7 +128,7 @@ pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, 
 pub(crate) fn settle_all(
     custody: &Custody,
     database: &Database,
-    settings: &Record,
+    settings: &Settings,
 ) -> Vec<(u64, Result<Settled, String>)> {
     let members = database.members().unwrap_or_default();
     let of = |member: u64| match member {

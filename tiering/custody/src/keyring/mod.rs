@@ -1,25 +1,21 @@
 //! The keyring of a database as a whole: who has a copy, and when a destroyed key is gone from all of them.
 //!
-//! ```text
-//! (:Keyring {id, custodians, custodianKeys, backup, revision, formerBackups, earlierBackups, writtenOff, holders})
-//! (:KeyDestruction {epoch, ranges})
-//! ```
+//! Each order to destroy keys is a node `(:KeyDestruction {epoch, ranges})`.
 //!
-//! `formerBackups` are stores that still have to be emptied. `earlierBackups` describes all earlier stores and custodians, for the
-//! records of erasures: a copy that was taken from them is out of reach.
-//!
-//! `holders` are the members that may have a copy. A member is listed before it is given one, and stays listed after it has
+//! The *holders* are the members that may have a copy. A member is listed before it is given one, and stays listed after it has
 //! left the cluster. A member has *settled* at an epoch when neither its file nor any backup that it reaches is older.
 
 mod backup;
 mod members;
 mod procedures;
 
+use std::sync::Arc;
+
 use retrograph_engine::QueryError;
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, KeyringError, Record, Records};
+use retrograph_server::{Database, KeyringError, Records, record};
 
 pub(crate) use self::backup::Probes;
 pub(crate) use self::members::{Settled, TOPIC, answer, settle_all};
@@ -28,19 +24,40 @@ use crate::custody::{has_records, own};
 use crate::procedure::{failed, int, refused};
 use crate::{Custody, erasure};
 
+record! {
+    /// The record of the keyring.
+    #[derive(PartialEq)]
+    pub(crate) struct Settings: "Keyring" {
+        "id" => id: Arc<str>,
+        /// The URL of the store that has the backup.
+        "backup" => backup: Arc<str>,
+        "custodians" => custodians: Vec<Arc<str>>,
+        "custodianKeys" => custodian_keys: Vec<Arc<str>>,
+        /// Counts the changes of the store and the custodians.
+        "revision" => revision: u64,
+        /// The stores that still have to be emptied.
+        "formerBackups" => former_backups: Vec<Arc<str>>,
+        /// Describes all earlier stores and custodians, for the records of erasures: a copy that was taken from them is out of reach.
+        "earlierBackups" => earlier_backups: Option<Vec<Arc<str>>>,
+        "writtenOff" => written_off: Option<Vec<Arc<str>>>,
+        "holders" => holders: Vec<Arc<str>>,
+    }
+}
+
+/// The record of the keyring, if there is one.
+fn find(records: &Records<'_>) -> Result<Option<Settings>, QueryError> {
+    Ok(records.find(&[])?.pop())
+}
+
 /// The record of the keyring.
-pub(crate) fn settings(records: &Records<'_>) -> Result<Record, QueryError> {
-    let found = records.run("MATCH (k:Keyring) RETURN properties(k)", [])?;
-    found
-        .into_iter()
-        .next()
-        .ok_or_else(|| failed(KeyringError::None))
+pub(crate) fn settings(records: &Records<'_>) -> Result<Settings, QueryError> {
+    find(records)?.ok_or_else(|| failed(KeyringError::None))
 }
 
 /// The members that may have a copy of the keyring.
-pub(crate) fn holders(settings: &Record) -> Vec<u64> {
+pub(crate) fn holders(settings: &Settings) -> Vec<u64> {
     settings
-        .texts("holders")
+        .holders
         .iter()
         .filter_map(|id| id.parse().ok())
         .collect()

@@ -9,10 +9,10 @@ use retrograph_graph::rows::meta::CUSTODY_FORMAT;
 use retrograph_graph::value::Value;
 use retrograph_identity::Rows;
 use retrograph_keyring::Keyring;
-use retrograph_server::Record;
+use retrograph_server::Field;
 use url::Url;
 
-use super::{add_holders, backup, holders, settings, settle_all};
+use super::{Settings, add_holders, backup, find, holders, settings, settle_all};
 use crate::procedure::{Call, Declared, failed, int, list_of, refused, texts_type};
 
 pub(crate) fn procedures() -> Vec<Declared> {
@@ -68,8 +68,8 @@ pub(crate) fn procedures() -> Vec<Declared> {
     ]
 }
 
-/// The fields of the record that the arguments give.
-fn given(call: &Call<'_, '_>, revision: u64) -> Result<Record, QueryError> {
+/// The settings of a new keyring, without its id, with the store and the custodians that the arguments give.
+fn given(call: &Call<'_, '_>) -> Result<Settings, QueryError> {
     let url = call.arguments.text(0)?.trim_end_matches('/').to_owned();
     let (mut names, mut keys) = (Vec::new(), Vec::new());
     for (name, key) in call.arguments.map(1)? {
@@ -102,23 +102,28 @@ fn given(call: &Call<'_, '_>, revision: u64) -> Result<Record, QueryError> {
             "the backup of the keyring must lie outside the data directory",
         ));
     }
-    Ok(Record::of([
-        ("backup", url.as_str().into()),
-        ("custodians", list_of(names)),
-        ("custodianKeys", list_of(keys)),
-        ("revision", int(revision)),
-    ]))
+    Ok(Settings {
+        id: "".into(),
+        backup: url.into(),
+        custodians: names,
+        custodian_keys: keys.into_iter().map(Into::into).collect(),
+        revision: 1,
+        former_backups: Vec::new(),
+        earlier_backups: None,
+        written_off: None,
+        holders: vec![call.custody.member_id().to_string().into()],
+    })
 }
 
 fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
-    let (database, given, _changing) =
-        (call.database, given(call, 1)?, call.custody.changing.lock());
+    let (database, mut given, _changing) =
+        (call.database, given(call)?, call.custody.changing.lock());
     let exists = || {
         refused(
             "the database has a keyring already; `retrograph keyring configure` changes its backup",
         )
     };
-    if settings(&database.records()?).is_ok() {
+    if find(&database.records()?)?.is_some() {
         return Err(exists());
     }
     if !database.system_graph().require_format(CUSTODY_FORMAT)? {
@@ -131,6 +136,7 @@ fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         .keyring()
         .install(Keyring::generate())
         .map_err(failed)?;
+    given.id = keyring.id().as_str().into();
     backup::write(
         call.custody,
         &keyring,
@@ -138,14 +144,15 @@ fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         &mut call.custody.backing_up.lock(),
     )
     .map_err(refused)?;
-    database.change_records(&call.by(format!("create keyring {}", keyring.id())), |records| {
-        if settings(records).is_ok() {
-            return Err(exists());
-        }
-        let text = "CREATE (k:Keyring {id: $id, holders: [$member], formerBackups: []}) SET k += $given";
-        let member = call.custody.member_id().to_string();
-        records.run(text, [("id", keyring.id().as_str().into()), ("member", member.as_str().into()), ("given", given.fields())])
-    })?;
+    database.change_records(
+        &call.by(format!("create keyring {}", keyring.id())),
+        |records| {
+            if find(records)?.is_some() {
+                return Err(exists());
+            }
+            records.create(&given)
+        },
+    )?;
     add_holders(call.custody, database)?;
     status(call)
 }
@@ -153,33 +160,39 @@ fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
 fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let (database, _changing) = (call.database, call.custody.changing.lock());
     let before = settings(&database.records()?)?;
-    let given = given(call, before.count("revision") + 1)?;
+    let given = given(call)?;
     // The former store is listed before the new one has a copy, and the new one is tried before anything is deleted.
-    let text = "MATCH (k:Keyring) SET k.formerBackups = [url IN k.formerBackups + k.backup WHERE url <> $given.backup], \
-                k.earlierBackups = coalesce(k.earlierBackups, []) + $earlier, k += $given";
     let earlier = format!(
         "{}, sealed to {}",
-        before.text("backup"),
+        before.backup,
         custodians(&before)?.join(" and ")
     );
-    (call.custody.open_store)(&given.text("backup"))
+    (call.custody.open_store)(&given.backup)
         .and_then(|store| store.list("").map_err(super::text_of))
         .map_err(refused)?;
-    let by = call.by(format!("back the keyring up to {}", given.text("backup")));
+    let by = call.by(format!("back the keyring up to {}", given.backup));
     database.change_records(&by, |records| {
-        records.run(
-            text,
-            [
-                ("given", given.fields()),
-                ("earlier", earlier.as_str().into()),
-            ],
-        )
+        let mut settings = settings(records)?;
+        settings.former_backups.push(settings.backup);
+        settings.former_backups.retain(|url| *url != given.backup);
+        settings
+            .earlier_backups
+            .get_or_insert_default()
+            .push(earlier.as_str().into());
+        let settings = Settings {
+            backup: given.backup.clone(),
+            custodians: given.custodians.clone(),
+            custodian_keys: given.custodian_keys.clone(),
+            revision: settings.revision + 1,
+            ..settings
+        };
+        records.save(&[], &settings)
     })?;
     status(call)
 }
 
 /// The names of the custodians, with the fingerprints of their keys.
-fn custodians(settings: &Record) -> Result<[String; 2], QueryError> {
+fn custodians(settings: &Settings) -> Result<[String; 2], QueryError> {
     let custodians = backup::custodians(settings).map_err(refused)?;
     Ok(custodians.map(|it| format!("{} ({})", it.name, it.key.fingerprint())))
 }
@@ -197,7 +210,7 @@ fn status(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             Err(problem) => [Value::Null, Value::Null, Value::string(problem)],
         };
         vec![
-            settings.value("id"),
+            settings.id.to_value(),
             int(member),
             epoch,
             backup,
@@ -225,8 +238,8 @@ fn write_off(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     database.change_records(&call.by(format!("write off the copy of the keyring at {copy:.200}")), |records| {
         let settings = settings(records)?;
         let former = holders(&settings).into_iter().filter(|member| !members.contains(member)).map(|member| member.to_string());
-        let former = Vec::from_iter(former.chain(settings.texts("formerBackups").iter().map(ToString::to_string)));
-        let is_present = *settings.text("backup") == *copy && backup::may_delete_softly(&copy);
+        let former = Vec::from_iter(former.chain(settings.former_backups.iter().map(ToString::to_string)));
+        let is_present = *settings.backup == *copy && backup::may_delete_softly(&copy);
         if !former.contains(&copy) && !is_present {
             let known = if former.is_empty() { "none".to_owned() } else { former.join(", ") };
             return Err(refused(format!("only a former member or a former backup can be written off, and there are: {known}")));

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::Records;
 use retrograph_identity::period::{self, DAY};
+use retrograph_identity::{Record, Records};
 use retrograph_privacy::{Accountant, Cost};
+use retrograph_server::damaged_record;
 
 use crate::budget::Budget;
 
@@ -57,27 +58,39 @@ impl Account {
             records.run(SPENDS, parameters.clone())?,
             records.run(ALLOWANCES, parameters)?,
         );
-        let counted = |group| (cost_of(group), group.count("count"));
-        let all = Vec::from_iter(groups.iter().map(counted));
-        let current = groups
+        let counted = |group: &Record| Ok((cost_of("PrivacySpend", group)?, group.count("count")));
+        let all = groups
             .iter()
-            .filter(|group| group.value("isCurrent") == Value::Bool(true));
-        let spends = Vec::from_iter(current.map(counted));
-        let added = allowances
+            .map(counted)
+            .collect::<Result<Vec<_>, QueryError>>()?;
+        let mut spends = Vec::new();
+        for (group, spend) in groups.iter().zip(&all) {
+            // `isCurrent` is null if a spend has no time.
+            let is_current: Option<bool> = group.field("PrivacySpend", "isCurrent")?;
+            if is_current.ok_or_else(|| damaged_record("PrivacySpend", "time"))? {
+                spends.push(*spend);
+            }
+        }
+        let granted = |it: &Record| {
+            Ok((
+                it.field("PrivacyAllowance", "time")?,
+                cost_of("PrivacyAllowance", it)?,
+            ))
+        };
+        let allowances = allowances
             .iter()
-            .filter(|allowance| allowance.time("time") >= Some(start));
+            .map(granted)
+            .collect::<Result<Vec<(SystemTime, _)>, QueryError>>()?;
+        let added = allowances.iter().filter(|(time, _)| *time >= start);
         let exhausted = groups
             .iter()
             .filter_map(|group| group.time("exhausted"))
             .max();
         // An appeal that is granted later ends the cooling period.
-        let exhausted = exhausted.filter(|time| {
-            allowances
-                .iter()
-                .all(|allowance| allowance.time("time") < Some(*time))
-        });
+        let exhausted =
+            exhausted.filter(|time| allowances.iter().all(|(granted, _)| granted < time));
         Ok(Self {
-            limit: added.map(cost_of).fold(budget.limit, Cost::plus),
+            limit: added.map(|(_, cost)| *cost).fold(budget.limit, Cost::plus),
             spent: accountant.compose(&spends),
             total: accountant.compose(&all),
             exact_answers: all

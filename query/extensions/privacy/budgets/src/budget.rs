@@ -9,10 +9,13 @@ use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
 use retrograph_identity::{Call, Entry, ForUsers, Record, Records};
 use retrograph_privacy::Cost;
+use retrograph_server::damaged_record;
 
 use crate::dataset::Dataset;
 
 use crate::{cost_of, refused, stored};
+
+const LABEL: &str = "PrivacyBudget";
 
 /// The holder of the budget that each analyst has who has none of their own.
 pub(crate) const EVERY_ANALYST: &str = "*";
@@ -59,25 +62,26 @@ impl Budget {
     /// All budgets of a dataset.
     pub(crate) fn all(records: &Records<'_>, dataset: &Arc<str>) -> Result<Vec<Self>, QueryError> {
         let text = "MATCH (b:PrivacyBudget {dataset: $dataset}) RETURN properties(b) ORDER BY b.scope DESC, b.name";
-        let budget = |record: Record| Self {
-            scope: if *record.text("scope") == *Scope::Tenant.name() {
-                Scope::Tenant
-            } else {
-                Scope::Analyst
-            },
-            holder: record.text("holder"),
-            name: record.text("name"),
-            limit: cost_of(&record),
-            k: Some(record.count("k")).filter(|k| *k > 0),
-            period: record.text("period"),
-            cooling_days: record.optional_int("coolingDays").unwrap_or(0),
-            approver: record.text("approver"),
+        let budget = |record: &Record| {
+            let text = |property| record.field::<Arc<str>>(LABEL, property);
+            let number = |property| record.field::<Option<u64>>(LABEL, property);
+            let scope = text("scope")?;
+            let scope = [Scope::Tenant, Scope::Analyst]
+                .into_iter()
+                .find(|it| it.name() == &*scope);
+            Ok(Self {
+                scope: scope.ok_or_else(|| damaged_record(LABEL, "scope"))?,
+                holder: text("holder")?,
+                name: text("name")?,
+                limit: cost_of(LABEL, record)?,
+                k: number("k")?,
+                period: text("period")?,
+                cooling_days: number("coolingDays")?.unwrap_or(0).cast_signed(),
+                approver: text("approver")?,
+            })
         };
-        Ok(records
-            .run(text, [("dataset", Value::String(Arc::clone(dataset)))])?
-            .into_iter()
-            .map(budget)
-            .collect())
+        let found = records.run(text, [("dataset", Value::String(Arc::clone(dataset)))])?;
+        found.iter().map(budget).collect()
     }
 
     pub(crate) fn of_tenant(all: &[Self], tenant: &str) -> Option<Self> {
@@ -219,19 +223,21 @@ pub fn budget_record(name: &str, given: &Map) -> Result<Record, QueryError> {
 }
 
 /// The settings that give the properties of a budget, without those that are absent.
-#[must_use]
-pub fn budget_settings(record: &Record) -> Value {
-    let limit = cost_of(record);
+///
+/// # Errors
+/// The record is damaged.
+pub fn budget_settings(record: &Record) -> Result<Value, QueryError> {
+    let limit = cost_of(LABEL, record)?;
     let setting = |key| match key {
         "epsilon" => Value::Float(limit.epsilon()),
         "delta" if limit.delta > 0 => Value::Float(limit.delta()),
         "delta" => Value::Null,
         _ => record.value(key),
     };
-    Value::map(
+    Ok(Value::map(
         SETTINGS
             .map(|key| (key, setting(key)))
             .into_iter()
             .filter(|(_, value)| !value.is_null()),
-    )
+    ))
 }

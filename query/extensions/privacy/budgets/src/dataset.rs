@@ -7,11 +7,13 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{AsOf, Collected, Needs, Output, Parameters, QueryError, RunOptions};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
-use retrograph_graph::ids::Version;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Directory, Entry, ForUsers, Record, Records};
+use retrograph_identity::{Call, Directory, Entry, ForUsers, Records};
 use retrograph_privacy::Model;
-use retrograph_server::{Database, read_parameters, write_parameters};
+use retrograph_server::{
+    Database, Field, damaged_record, read_parameters, record, write_parameters,
+};
 
 use crate::{refused, stored};
 
@@ -23,9 +25,23 @@ pub(crate) struct Dataset {
     pub(crate) graph: Arc<Graph>,
 }
 
+record! {
+    /// The record of a dataset, which exists once a model was declared.
+    pub(crate) struct Declared: "PrivacyDataset" {
+        "id" => id: Arc<str>,
+        "graph" => graph: Arc<str>,
+        /// The encoded model for future releases.
+        "model" => model: Arc<[u8]>,
+        /// The incarnation of `system` in which the dataset was last opened.
+        "incarnation" => incarnation: u64,
+        /// Each charge changes this number, so that two charges conflict.
+        "spends" => spends: u64,
+    }
+}
+
 /// Whether `system` was restored or recovered since the dataset was last opened, which may have lost spends.
-pub(crate) fn is_frozen(dataset: &Record, directory: &Directory) -> bool {
-    dataset.count("incarnation") != directory.incarnation()
+pub(crate) fn is_frozen(dataset: &Declared, directory: &Directory) -> bool {
+    dataset.incarnation != directory.incarnation()
 }
 
 impl Dataset {
@@ -54,8 +70,8 @@ impl Dataset {
     }
 
     /// Its record, which exists once a model was declared.
-    pub(crate) fn record(&self, records: &Records<'_>) -> Result<Record, QueryError> {
-        let found = records.run(
+    pub(crate) fn record(&self, records: &Records<'_>) -> Result<Declared, QueryError> {
+        let found = records.read(
             "MATCH (d:PrivacyDataset {id: $dataset}) RETURN properties(d)",
             [self.parameter()],
         )?;
@@ -71,43 +87,37 @@ impl Dataset {
     /// The releases that this graph can read, the latest first. A fork has those from before it was made, and its own.
     pub(crate) fn releases(&self, records: &Records<'_>) -> Result<Vec<Release>, QueryError> {
         let text = "MATCH (r:PrivacyRelease {dataset: $dataset}) RETURN properties(r) ORDER BY r.number DESC";
-        let releases = records
-            .run(text, [self.parameter()])?
-            .into_iter()
-            .map(Release);
+        let releases = records.read(text, [self.parameter()])?.into_iter();
         let is_here = |release: &Release| {
-            let version = release.version();
+            let version = release.version;
             self.graph.read_at(version).is_ok()
-                && self.graph.version_time(version).ok() == release.0.time("versionTime")
+                && self.graph.version_time(version).ok() == Some(release.version_time)
         };
         Ok(releases.filter(is_here).collect())
     }
 }
 
-/// A version that private queries may read, with the model that it was checked against.
-#[derive(Clone)]
-pub(crate) struct Release(pub(crate) Record);
+record! {
+    /// A version that private queries may read, with the model that it was checked against.
+    pub(crate) struct Release: "PrivacyRelease" {
+        "dataset" => dataset: Arc<str>,
+        "name" => name: Arc<str>,
+        "number" => number: u64,
+        "version" => version: Version,
+        "versionTime" => version_time: SystemTime,
+        "model" => model: Arc<[u8]>,
+    }
+}
 
 impl Release {
-    pub(crate) fn name(&self) -> Arc<str> {
-        self.0.text("name")
-    }
-
-    pub(crate) fn version(&self) -> Version {
-        Version(self.0.count("version"))
-    }
-
     pub(crate) fn model(&self) -> Result<Model, QueryError> {
-        Ok(Model::new(&declaration(&self.0))?)
+        Ok(Model::new(&declaration(&self.model)?)?)
     }
 }
 
 /// The model of a dataset or a release, as it was declared.
-pub(crate) fn declaration(record: &Record) -> Parameters {
-    record
-        .bytes("model")
-        .and_then(|bytes| read_parameters(&bytes))
-        .unwrap_or_default()
+pub(crate) fn declaration(model: &[u8]) -> Result<Parameters, QueryError> {
+    read_parameters(model).ok_or_else(|| damaged_record("PrivacyDataset", "model"))
 }
 
 pub(crate) fn entries() -> Vec<Entry> {
@@ -188,7 +198,7 @@ fn release(call: &Call<'_, '_>) -> Result<Vec<Value>, QueryError> {
         call,
         &dataset,
         version,
-        &Model::new(&declaration(&declared))?,
+        &Model::new(&declaration(&declared.model)?)?,
     )?;
     let release = Value::map([
         dataset.parameter(),
@@ -198,7 +208,7 @@ fn release(call: &Call<'_, '_>) -> Result<Vec<Value>, QueryError> {
             "versionTime",
             Value::Int(dataset.graph.version_time(version)?.0),
         ),
-        ("model", declared.value("model")),
+        ("model", declared.model.to_value()),
     ]);
     let activity = format!(
         "release version {version} of graph `{}` as `{name}`",

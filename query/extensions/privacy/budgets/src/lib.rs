@@ -1,10 +1,8 @@
 //! Privacy budgets, and the procedure that answers private queries.
 //!
-//! The state is in the graph `system`, so it is replicated and has a history:
+//! The state is in the graph `system`, so it is replicated and has a history. Beside datasets and releases, it has these nodes:
 //!
 //! ```text
-//! (:PrivacyDataset {id, graph, model, incarnation, spends})
-//! (:PrivacyRelease {dataset, name, number, version, versionTime, model})
 //! (:PrivacyBudget {dataset, scope, holder, name, epsilon, delta, k, period, coolingDays, approver})
 //! (:PrivacySpend {id, dataset, analyst, analystName, tenant, epsilon, delta, time, key, exhausts, answer})
 //! (:PrivacyAllowance {dataset, analyst, tenant, epsilon, delta, time, approval})
@@ -68,6 +66,8 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record::<dataset::Declared>()?;
+        registry.record::<dataset::Release>()?;
         let budgets = Arc::new(Budgets {
             accountant: Box::new(BasicComposition),
             alerts: Default::default(),
@@ -95,12 +95,12 @@ fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
 }
 
-/// The amount in the fields `epsilon` and `delta` of a record.
-fn cost_of(record: &Record) -> Cost {
-    Cost {
-        epsilon: record.count("epsilon"),
-        delta: record.count("delta"),
-    }
+/// The amount in the fields `epsilon` and `delta` of a record with a label.
+fn cost_of(label: &str, record: &Record) -> Result<Cost, QueryError> {
+    Ok(Cost {
+        epsilon: record.field(label, "epsilon")?,
+        delta: record.field(label, "delta")?,
+    })
 }
 
 /// A number as it is stored. All amounts are far below 2⁶³.

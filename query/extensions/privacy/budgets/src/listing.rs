@@ -7,14 +7,14 @@ use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
-use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Call, Entry, ForUsers, Record, Records, Rows};
+use retrograph_identity::{Call, Entry, ForUsers, Records, Rows};
+use retrograph_server::{Field, datetime};
 
 use crate::account::Account;
 use crate::appeals::dataset_for;
 use crate::budget::{Budget, EVERY_ANALYST, Scope};
-use crate::dataset::{Release, declaration, is_frozen};
+use crate::dataset::{Declared, Release, declaration, is_frozen};
 use crate::{Budgets, stored};
 
 const COLUMNS: [(&str, Type); 18] = [
@@ -46,23 +46,18 @@ pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
         .fold(entry, |entry, (name, kind)| entry.gives(name, kind));
     entry.rows(move |call| {
         let (records, now, mut rows) = (call.directory.records()?, MachineClock.now(), Rows::new());
-        for dataset in records.run(
+        for dataset in records.read::<Declared, 0>(
             "MATCH (d:PrivacyDataset) RETURN properties(d) ORDER BY d.graph",
             [],
         )? {
             let authorizer = call.context.caller.authorizer.as_ref();
-            if authorizer.is_some_and(|it| !it.may_see(&dataset.text("graph"))) {
+            if authorizer.is_some_and(|it| !it.may_see(&dataset.graph)) {
                 continue;
             }
             let is_frozen = is_frozen(&dataset, call.directory);
-            for budget in visible(call, &records, &dataset.text("id"))? {
-                let account = Account::read(
-                    &records,
-                    &dataset.text("id"),
-                    budget,
-                    &*budgets.accountant,
-                    now,
-                )?;
+            for budget in visible(call, &records, &dataset.id)? {
+                let account =
+                    Account::read(&records, &dataset.id, budget, &*budgets.accountant, now)?;
                 rows.push(row(&dataset, &account, is_frozen));
             }
         }
@@ -117,10 +112,7 @@ fn visible(
     Ok(found)
 }
 
-fn row(dataset: &Record, account: &Account, is_frozen: bool) -> Vec<Value> {
-    let datetime = |time: Option<SystemTime>| {
-        time.map_or(Value::Null, |time| Value::DateTime(time.datetime().into()))
-    };
+fn row(dataset: &Declared, account: &Account, is_frozen: bool) -> Vec<Value> {
     let (budget, level, left) = (
         &account.budget,
         account.level(account.spent),
@@ -133,7 +125,7 @@ fn row(dataset: &Record, account: &Account, is_frozen: bool) -> Vec<Value> {
         None => "open",
     };
     vec![
-        dataset.value("graph"),
+        dataset.graph.to_value(),
         budget.scope.name().into(),
         Value::String(Arc::clone(&budget.name)),
         state.into(),
@@ -169,14 +161,14 @@ pub(crate) fn releases() -> Entry {
         .rows(|call| {
             let releases = dataset_for(call, &call.arguments.text(0)?)?
                 .releases(&call.directory.records()?)?;
-            let row = |Release(release): Release| {
-                vec![
-                    release.value("name"),
-                    release.value("version"),
-                    release.datetime("versionTime"),
-                    Value::map(declaration(&release)),
-                ]
+            let row = |release: Release| {
+                Ok(vec![
+                    release.name.to_value(),
+                    release.version.to_value(),
+                    datetime(release.version_time),
+                    Value::map(declaration(&release.model)?),
+                ])
             };
-            Ok(releases.into_iter().map(row).collect())
+            releases.into_iter().map(row).collect()
         })
 }

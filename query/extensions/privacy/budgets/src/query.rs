@@ -73,7 +73,10 @@ fn answer(budgets: &Budgets, call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     // The key has nothing of the data: an answer that is reused because nothing has changed would tell just that.
     let question = Parameters::from([
         ("dataset".to_owned(), dataset.parameter().1),
-        ("release".to_owned(), Value::String(release.name())),
+        (
+            "release".to_owned(),
+            Value::String(Arc::clone(&release.name)),
+        ),
         ("analyst".to_owned(), Value::String(Arc::clone(&analyst.id))),
         ("text".to_owned(), Value::string(text)),
         ("parameters".to_owned(), call.arguments.value(1).clone()),
@@ -131,14 +134,14 @@ fn choose(
     let read = call.context.read;
     let version = read.is_dated().then(|| read.version());
     let is_meant = |release: &&Release| {
-        name.as_ref().is_none_or(|name| release.name() == *name)
-            && version.is_none_or(|version| release.version() == version)
+        name.as_ref().is_none_or(|name| release.name == *name)
+            && version.is_none_or(|version| release.version == version)
     };
     releases.iter().find(is_meant).cloned().ok_or_else(|| {
         let known = Vec::from_iter(
             releases
                 .iter()
-                .map(|release| format!("`{}` (version {})", release.name(), release.version())),
+                .map(|release| format!("`{}` (version {})", release.name, release.version)),
         );
         refused(match known.is_empty() {
             true => {
@@ -171,7 +174,7 @@ fn spend(charge: &Charge<'_>, release: &Release, view: &PrivateView, is_repeat: 
                 Mechanism::Noise(_) => Value::Null,
             },
         ),
-        ("release", Value::String(release.name())),
+        ("release", Value::String(Arc::clone(&release.name))),
         ("analyst", Value::String(Arc::clone(&charge.analyst.name))),
         ("tenant", Value::String(Arc::clone(&charge.analyst.tenant))),
         (
@@ -182,7 +185,7 @@ fn spend(charge: &Charge<'_>, release: &Release, view: &PrivateView, is_repeat: 
         ),
     ]);
     Spend {
-        version: release.version(),
+        version: release.version,
         policy_epoch: view.restriction.epoch,
         facts,
     }
@@ -228,7 +231,7 @@ fn compute(
     let ending = (call.context.ending)();
     // The scan has no tickets, so the request units of the statement do not depend on the data.
     let options = RunOptions {
-        as_of: Some(AsOf::Version(release.version())),
+        as_of: Some(AsOf::Version(release.version)),
         authorizer: Some(Arc::new(Scanning(view))),
         cancel: ending.cancel,
         timeout: ending.timeout,
