@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use retrograph_graph::apply::Verdict;
 use retrograph_graph::ids::Version;
@@ -20,24 +20,12 @@ use retrograph_raft::{
     GroupOptions, LogIndex, LogOptions, LogStore, MemberId, Members, MemoryDisk, MemoryNetwork,
     OpenError, ReplicatedGroup, ReplicatedMachine, SingleMember, StateMachine, Term, TransferError,
 };
+use retrograph_testing::wait::eventually;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
 const GROUP: GroupId = GroupId(1);
 const ALL: [MemberId; 3] = [MemberId(1), MemberId(2), MemberId(3)];
-/// Far more than anything takes: whoever waits this long waits for something that does not come.
-const FOR_EVER: Duration = Duration::from_secs(120);
-
-fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < FOR_EVER, "never: {what}");
-        thread::sleep(Duration::from_millis(5));
-    }
-}
 
 /// A graph on disk as a state machine. The file `current` names the directory of its store.
 struct GraphMachine {

@@ -3,17 +3,31 @@
 use std::time::{Duration, Instant};
 
 /// A correct program never takes this long, even on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(120);
+
+/// Looks until something is found, and returns it.
+///
+/// # Panics
+/// Nothing is found within two minutes. The message names `what` was expected.
+#[track_caller]
+pub fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(begun.elapsed() < PATIENCE, "never: {what}");
+        std::thread::sleep(
+            (begun.elapsed() / 4).clamp(Duration::from_millis(5), Duration::from_millis(50)),
+        );
+    }
+}
 
 /// Returns as soon as a condition holds.
 ///
 /// # Panics
-/// The condition does not hold within a minute. The message names `what` was expected.
+/// As [`eventually`].
 #[track_caller]
 pub fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < PATIENCE, "waited in vain until {what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    eventually(what, || holds().then_some(()));
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, Weak};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use retrograph_engine::{Collected, Output, Parameters, QueryError, RunOptions};
 use retrograph_graph::CommitInfo;
@@ -16,22 +16,9 @@ use retrograph_server::{
     Caches, DataDirError, Database, DatabaseError, Leader, Member, MemberIdentity, OpenOptions,
     OtherMembers, Use,
 };
+use retrograph_testing::wait::eventually;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
-
-/// Far more than anything takes: whoever waits this long waits for something that does not come.
-const FOR_EVER: Duration = Duration::from_secs(120);
-
-fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < FOR_EVER, "never: {what}");
-        thread::sleep(Duration::from_millis(10));
-    }
-}
 
 /// The way between databases of one process.
 #[derive(Clone, Default)]

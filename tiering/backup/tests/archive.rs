@@ -7,8 +7,9 @@ use retrograph_engine::AsOf;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_server::{Database, OpenOptions, Repositories};
+use retrograph_testing::wait::until;
 
-use crate::support::{SUM, Site, as_of, ask, eventually};
+use crate::support::{SUM, Site, as_of, ask};
 
 #[test]
 fn a_moment_outside_of_the_repository_is_refused() {
@@ -149,7 +150,7 @@ fn an_older_copy_of_the_directory_does_not_spoil_the_archive() {
     site.write(50);
     site.write(50);
     let service = site.start();
-    eventually("it is refused", || {
+    until("it is refused", || {
         site.backups.statistics().unwrap().failures > 0
     });
     drop(service);
@@ -208,7 +209,7 @@ fn a_graph_is_not_dropped_while_the_archive_lacks_its_commits_and_a_restart_hide
     let _service = site.start();
     let after = site.backups.statistics().unwrap();
     assert!(after.age >= before.age && after.archive_lag >= before.archive_lag);
-    eventually("the failure is listed", || {
+    until("the failure is listed", || {
         site.backups
             .jobs()
             .iter()

@@ -7,8 +7,9 @@ use std::time::Duration;
 use retrograph_backup::{BackupError, Backups, Job, Options, Point};
 use retrograph_engine::CancelToken;
 use retrograph_server::{BackupRequest, Database, OpenOptions, Repositories};
+use retrograph_testing::wait::until;
 
-use crate::support::{SUM, Site, ask, eventually};
+use crate::support::{SUM, Site, ask};
 
 /// A rate at which the small files of a store pass at once, and its large one does not.
 const SLOW: Option<NonZeroU64> = NonZeroU64::new(20_000);
@@ -47,7 +48,7 @@ fn slow_backup(site: &Site, meanwhile: impl FnOnce(&CancelToken)) -> Result<(), 
                 .map(drop)
                 .map_err(|error| error.to_string())
         });
-        eventually("it has begun", || {
+        until("it has begun", || {
             slow.jobs().iter().any(|job| job.done > 0)
         });
         meanwhile(&cancel);
@@ -117,7 +118,7 @@ fn a_cancelled_restore_cannot_be_served_and_resumes() {
     let slow = Job::new(cancel.clone(), SLOW);
     thread::scope(|scope| {
         let running = scope.spawn(|| restore(&slow));
-        eventually("it has `system`", || slow.progress().1 > 150_000);
+        until("it has `system`", || slow.progress().1 > 150_000);
         assert!(matches!(
             restore(&Job::default()),
             Err(BackupError::Occupied { .. })

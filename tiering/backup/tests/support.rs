@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use retrograph_backup::{
     Access, BackupError, Backups, Credentials, Job, Options, Point, Repository, RepositoryKey,
@@ -15,6 +15,7 @@ use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_server::{BackupRequest, Database, OpenOptions, Repositories, RestoreRequest};
+use retrograph_testing::wait::until;
 use tempfile::TempDir;
 
 pub const SUM: &str = "MATCH (n:N) RETURN sum(n.x)";
@@ -42,14 +43,6 @@ pub fn ask(database: &Database, graph: &str, text: &str) -> Option<i64> {
     match found.rows.first().and_then(|row| row.first()) {
         Some(Output::Value(Value::Int(number))) => Some(*number),
         _ => None,
-    }
-}
-
-pub fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !is_so() {
-        assert!(begun.elapsed() < Duration::from_secs(120), "never: {what}");
-        std::thread::sleep(Duration::from_millis(20));
     }
 }
 
@@ -196,7 +189,7 @@ impl Site {
     /// Waits until the repository can restore all that a graph has.
     pub fn await_restorable(&self, graph: &str) {
         let now = self.database.system_graph().now();
-        eventually("it can be restored", || {
+        until("it can be restored", || {
             // A graph that was dropped is not listed; its drop has waited for the archive.
             let info = self
                 .database

@@ -28,7 +28,7 @@ use std::net::{TcpListener, TcpStream};
 use std::process::Child;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use retrograph_bolt::client::{Client, ClientError};
 use retrograph_bolt::message::request::{AuthToken, Extra, Mode, Request, Run};
@@ -36,22 +36,12 @@ use retrograph_bolt::value::Map;
 use retrograph_bolt::{Value, Version};
 use retrograph_graph::kv::{Family, OrderedStore as _, RocksOptions, RocksStore, WriteBatch};
 use retrograph_jepsen::fault;
+use retrograph_testing::wait::eventually;
 
 use crate::support::{Outcome, Retrograph, interrupt};
 
 /// Far more than anything takes: whoever waits this long waits for something that does not come.
 const FOR_EVER: Duration = Duration::from_secs(120);
-
-fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = look() {
-            return found;
-        }
-        assert!(begun.elapsed() < FOR_EVER, "never: {what}");
-        thread::sleep(Duration::from_millis(50));
-    }
-}
 
 /// An address that nobody has at the moment, and that no connection is given while a member is down that had it.
 fn free_address() -> String {
