@@ -1,5 +1,5 @@
 //! The layout of the repository: folders stay small, no test file is left out of its crate's test program, the
-//! history rows have one interface, and the core imports no feature.
+//! history rows have one interface, the core imports no feature, and no command imports another.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -189,4 +189,32 @@ fn history_rows_are_reached_through_one_module() {
         matches!(&users[..], [only] if only.ends_with("store/history/mod.rs")),
         "use `store::history` in these files: {users:#?}"
     );
+}
+
+/// What commands share is outside their folder, or in the `mod.rs` of their group.
+#[test]
+fn no_command_imports_another() {
+    let mut folders = source_folders();
+    folders.retain(|folder| {
+        folder
+            .ancestors()
+            .any(|it| it.ends_with("cli/src/commands"))
+    });
+    assert!(!folders.is_empty(), "the commands were not found");
+    let mut importing = Vec::new();
+    for folder in folders {
+        for path in entries(&folder).into_iter().filter(|path| is_rust(path)) {
+            let text = fs::read_to_string(&path).expect("the file can be read");
+            let top = if name(&path) == "mod" {
+                folder.parent()
+            } else {
+                Some(&*folder)
+            };
+            let is_command = top.is_some_and(|top| top.ends_with("commands"));
+            if text.contains("crate::commands") || is_command && text.contains("\nuse super::") {
+                importing.push(path);
+            }
+        }
+    }
+    assert!(importing.is_empty(), "{importing:#?}");
 }

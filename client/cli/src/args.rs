@@ -1,65 +1,95 @@
-//! The command line: subcommands, options and their help.
-
-mod adapter;
-mod approval;
-mod backup;
-mod change;
-mod console;
-mod copilot;
-mod custody;
-mod escrow;
-mod governance;
-mod import;
-mod job;
-mod key;
-mod policy;
-mod psi;
-mod receipt;
-mod tenant;
-mod tier;
+//! The list of commands, and the option that all of them have. Each command declares its own arguments.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-pub use self::adapter::{AdapterAction, ContractArguments, FeedArguments, SingerArguments};
-pub use self::change::{
-    CheckArguments, DemoArguments, DrillArguments, PlanArguments, ReleaseAction,
-    ScorecardArguments, StepTarget, UpgradeAction,
-};
-pub use self::console::ConsoleArguments;
-pub use self::copilot::{AskArguments, McpArguments};
-pub use self::custody::{
-    EraseArguments, ErasureAction, HoldAction, KeyringAction, KeyringArguments, PlaceArguments,
-    StepArguments,
-};
-pub use self::escrow::{DepositArguments, EscrowAction, OpenArguments};
-pub use self::governance::{
-    AccessAction, CauseArguments, DeliveryArguments, ForecastArguments, Metering, PeriodArguments,
-    ProposeArguments, ReplayedArguments, ReportArguments, UsageAction, UsageArguments,
-};
-pub use self::tier::{RetentionAction, TierAction};
-pub use approval::{ApprovalAction, DecisionArguments, FlagAction, ListingArguments};
-pub use backup::{BackupAction, Location, RepositoryArguments, RestoreArguments};
-use clap::builder::{PathBufValueParser, TypedValueParser};
-use clap::{Args, Parser, Subcommand};
-pub use import::{
-    CsvArguments, EncodingArguments, ExportArguments, ExportFormat, ImportArguments, ImportSource,
-    JsonArguments, Neo4jArguments, TableArguments, XlsxArguments,
-};
-pub use job::JobAction;
-pub use key::{KeyAction, TrustedArguments};
-pub use policy::{PolicyAction, WhyArguments};
-pub use psi::{PeerArguments, PsiAction, PsiRunArguments};
-pub use receipt::{
-    AuditArguments, DiscloseArguments, ManifestArguments, ManifestForm, ReceiptsAction,
-    ReplayArguments, VerifyArguments, WitnessArguments,
-};
-pub use tenant::TenantAction;
+use clap::builder::TypedValueParser;
+use clap::{Parser, Subcommand};
 
-use crate::moment::Moment;
-use crate::output::Format;
-use crate::past::Point;
-use crate::settings::SettingArguments;
+use crate::commands::audit::AuditArguments;
+use crate::commands::change::drill::DrillArguments;
+use crate::commands::change::release::ReleaseAction;
+use crate::commands::cluster::ClusterAction;
+use crate::commands::config::ConfigAction;
+use crate::commands::console::ConsoleArguments;
+use crate::commands::copilot::ask::AskArguments;
+use crate::commands::copilot::mcp::McpArguments;
+use crate::commands::disclose::DiscloseArguments;
+use crate::commands::export::ExportArguments;
+use crate::commands::governance::forecast::ForecastArguments;
+use crate::commands::governance::report::ReportArguments;
+use crate::commands::governance::usage::UsageArguments;
+use crate::commands::governance::why::CauseArguments;
+use crate::commands::graph::GraphAction;
+use crate::commands::import::arguments::ImportSource;
+use crate::commands::info::InfoArguments;
+use crate::commands::job::JobAction;
+use crate::commands::key::KeyAction;
+use crate::commands::manifest::ManifestArguments;
+use crate::commands::past::blame::BlameArguments;
+use crate::commands::past::diff::DiffArguments;
+use crate::commands::past::log::LogArguments;
+use crate::commands::past::retention::RetentionAction;
+use crate::commands::past::tier::TierAction;
+use crate::commands::past::undo::UndoArguments;
+use crate::commands::policy::PolicyAction;
+use crate::commands::receipts::ReceiptsAction;
+use crate::commands::replay::ReplayArguments;
+use crate::commands::serve::ServeArguments;
+use crate::commands::system::approval::ApprovalAction;
+use crate::commands::system::flag::FlagAction;
+use crate::commands::system::tenant::TenantAction;
+use crate::commands::user::UserAction;
+use crate::commands::verify::VerifyArguments;
+use crate::commands::witness::WitnessArguments;
+use crate::demo::DemoArguments;
+use crate::options::local_path;
+use crate::query::QueryArguments;
+use crate::shell::ShellArguments;
+use crate::upgrade::UpgradeAction;
+
+// A program that lacks a feature accepts any arguments for its commands, and then says that the feature is missing.
+cfg_select! {
+    feature = "access" => { use crate::commands::governance::access::AccessAction; }
+    _ => { use AnyAction as AccessAction; }
+}
+cfg_select! {
+    feature = "adapters" => { use crate::{check::CheckArguments, commands::adapter::AdapterAction}; }
+    _ => { use {AnyAction as AdapterAction, AnyArguments as CheckArguments}; }
+}
+cfg_select! {
+    feature = "backup" => { use crate::commands::backup::arguments::{BackupAction, RestoreArguments}; }
+    _ => { use {AnyAction as BackupAction, AnyArguments as RestoreArguments}; }
+}
+cfg_select! {
+    feature = "custody" => {
+        use crate::commands::custody::erasure::{EraseArguments, ErasureAction};
+        use crate::commands::custody::{escrow::EscrowAction, hold::HoldAction, keyring::KeyringAction};
+    }
+    _ => {
+        use {AnyAction as ErasureAction, AnyAction as EscrowAction, AnyAction as HoldAction, AnyAction as KeyringAction};
+        use AnyArguments as EraseArguments;
+    }
+}
+cfg_select! {
+    feature = "psi" => { use crate::commands::system::psi::PsiAction; }
+    _ => { use AnyAction as PsiAction; }
+}
+
+/// The action of a command that this program was built without.
+#[cfg(not(feature = "all"))]
+#[derive(Debug, Subcommand)]
+pub enum AnyAction {
+    #[command(external_subcommand)]
+    Any(Vec<std::ffi::OsString>),
+}
+
+/// The arguments of a command that this program was built without.
+#[cfg(not(feature = "all"))]
+#[derive(Debug, clap::Args)]
+pub struct AnyArguments {
+    #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
+    arguments: Vec<std::ffi::OsString>,
+}
 
 /// Where data is when neither the command line nor the environment says so.
 const DATA_DEFAULT: &str = "retrograph-data";
@@ -84,21 +114,6 @@ pub struct Arguments {
     /// What to do.
     #[command(subcommand)]
     pub command: Command,
-}
-
-/// Reads a path, and refuses an address such as `s3://bucket/monday`, which would make a folder `s3:`.
-fn local_path() -> impl TypedValueParser<Value = PathBuf> {
-    PathBufValueParser::new().try_map(|path| {
-        let text = path.to_string_lossy();
-        let is_scheme = |name: &str| {
-            name.starts_with(|c: char| c.is_ascii_alphabetic())
-                && name.chars().all(|c| c.is_ascii_alphanumeric() || "+.-".contains(c))
-        };
-        match text.split_once(":/").is_some_and(|(scheme, _)| is_scheme(scheme)) {
-            true => Err("that is an address; name a directory of this machine, and copy it from or to there"),
-            false => Ok(path),
-        }
-    })
 }
 
 impl Arguments {
@@ -294,519 +309,6 @@ pub enum Command {
     /// Serve graphs over Bolt, gRPC and HTTP
     #[command(visible_alias = "start")]
     Serve(ServeArguments),
-}
-
-/// `retrograph serve`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "Every setting has a flag, a variable of the environment and a key in the file: see \
-    docs/reference/configuration.md. Users log in. At the first start there is one, admin, whose password \
-    is in the file admin.credential of the data directory, readable by its owner only.\n\n\
-    Example: retrograph serve --data ./demo-data --graph harbor"
-)]
-pub struct ServeArguments {
-    #[command(flatten)]
-    pub settings: SettingArguments,
-}
-
-/// `retrograph cluster …`
-#[derive(Debug, Subcommand)]
-pub enum ClusterAction {
-    /// Make the first member of a new cluster of a data directory, which keeps what it has
-    #[command(
-        after_help = "No server may have the data directory open. Serve it then as ever.\n\n\
-        Example: retrograph cluster init --data ./data --address 10.0.0.5:7690"
-    )]
-    Init {
-        /// Where the other members will reach this one
-        #[arg(long, value_name = "HOST:PORT")]
-        address: String,
-    },
-    /// Make a new data directory a member of a cluster that runs
-    #[command(
-        after_help = "Bring the file cluster/authority.pem of another member's data directory to this machine \
-        first.\n\n\
-        Example: retrograph cluster join --data ./data --address 10.0.0.6:7690 --authority authority.pem 10.0.0.5:7690"
-    )]
-    Join {
-        /// Where the other members will reach this one
-        #[arg(long, value_name = "HOST:PORT")]
-        address: String,
-        /// The authority of the cluster, from the folder `cluster` of a member's data directory
-        #[arg(long, value_name = "FILE")]
-        authority: PathBuf,
-        /// A member that runs
-        #[arg(value_name = "HOST:PORT")]
-        member: String,
-    },
-    /// Make a new cluster of this member when a majority is gone for good
-    #[command(
-        after_help = "Take the member that has most, as `cluster status` of the survivors tells, and no server may have its \
-        data directory open. What the others acknowledged without it is lost: they must not run any more, and join as \
-        new members with empty directories.\n\n\
-        Example: retrograph cluster recover --data ./data"
-    )]
-    Recover,
-    /// List the members: who leads, who is up, what each lacks
-    #[command(after_help = "Example: retrograph cluster status --data ./data")]
-    Status {
-        /// How they are printed
-        #[arg(long, value_enum)]
-        output: Option<Format>,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Take a member out of the cluster, whether it runs or not
-    #[command(after_help = "Example: retrograph cluster remove 3 --data ./data")]
-    Remove {
-        /// Its number, as `cluster status` lists it
-        member: u64,
-        /// Remove it although that leaves the cluster or a graph without a majority
-        #[arg(long)]
-        force: bool,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Have the only remaining holder of a graph go on with its copy
-    #[command(
-        after_help = "Remove the lost holders first. What they acknowledged without the survivor is lost.\n\n\
-        Example: retrograph cluster recover-graph harbor --data ./data"
-    )]
-    RecoverGraph {
-        /// The graph
-        graph: String,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Have the member leave whose data directory this is
-    #[command(after_help = "Example: retrograph cluster leave --data ./data")]
-    Leave {
-        /// Leave although that leaves the cluster or a graph without a majority
-        #[arg(long)]
-        force: bool,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Have a member do without clients, as before work on its machine: another one leads, and drivers use the others
-    #[command(after_help = "Example: retrograph cluster drain 3 --data ./data")]
-    Drain {
-        /// Its number, as `cluster status` lists it
-        member: u64,
-        /// Have it serve clients again
-        #[arg(long)]
-        undo: bool,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Compare the copies of a graph that the members have; one that differs from most is taken out of use
-    #[command(after_help = "The members do so by themselves once a day.\n\n\
-        Example: retrograph cluster compare harbor --data ./data")]
-    Compare {
-        /// The graph
-        graph: String,
-        /// How the result is printed
-        #[arg(long, value_enum)]
-        output: Option<Format>,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Have some members hold a graph, and no others
-    #[command(
-        after_help = "The graph is used meanwhile. It is done once `members` and `copies` of \
-        `CALL cluster.graphs()` agree.\n\n\
-        Example: retrograph cluster move-graph harbor 2 3 4 --data ./data"
-    )]
-    MoveGraph {
-        /// Its name
-        graph: String,
-        /// Their numbers, as `cluster status` lists them
-        #[arg(required_unless_present_any = ["all", "cancel"])]
-        members: Vec<u64>,
-        /// Have all members hold it, as those that were never moved
-        #[arg(long, conflicts_with = "members")]
-        all: bool,
-        /// End a move that is under way; the graph stays on the members that vote on it
-        #[arg(long, conflicts_with_all = ["members", "all"])]
-        cancel: bool,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Have another member lead, as before the one that does is stopped
-    #[command(after_help = "Example: retrograph cluster transfer-leader 2 --data ./data")]
-    TransferLeader {
-        /// Its number, as `cluster status` lists it
-        member: u64,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-}
-
-impl ClusterAction {
-    /// The server that is asked, if one is.
-    pub const fn server(&self) -> Option<&ServerArguments> {
-        match self {
-            Self::Init { .. } | Self::Join { .. } | Self::Recover => None,
-            Self::Status { server, .. }
-            | Self::Remove { server, .. }
-            | Self::Leave { server, .. }
-            | Self::RecoverGraph { server, .. }
-            | Self::Drain { server, .. }
-            | Self::Compare { server, .. }
-            | Self::MoveGraph { server, .. }
-            | Self::TransferLeader { server, .. } => Some(server),
-        }
-    }
-}
-
-/// `retrograph user …`
-#[derive(Debug, Subcommand)]
-pub enum UserAction {
-    /// Set a user's password anew, without the old one: for the owner of the data directory
-    #[command(
-        after_help = "The new password is made up and left in NAME.credential of the data directory, readable by its \
-        owner only, unless a file has one. Where nobody is left who can administer, the user can from then on. \
-        A single server has to be stopped. A member of a cluster has to run, and so does a majority.\n\n\
-        Example: retrograph user reset-password admin --data ./demo-data"
-    )]
-    ResetPassword {
-        /// The user
-        #[arg(default_value = "admin")]
-        name: String,
-        /// Take the password from the first line of a file; `-` is standard input
-        #[arg(long, value_name = "FILE")]
-        password_file: Option<PathBuf>,
-    },
-}
-
-/// `retrograph config …`
-#[derive(Debug, Subcommand)]
-pub enum ConfigAction {
-    /// Find what is wrong with the configuration of a server, before it starts
-    #[command(after_help = "Example: retrograph config check --config retrograph.toml")]
-    Check {
-        /// The server runs: leave its data directory and its addresses alone
-        #[arg(long)]
-        running: bool,
-        #[command(flatten)]
-        settings: SettingArguments,
-    },
-    /// Print the settings in effect, as TOML, and where each comes from
-    #[command(after_help = "Example: retrograph config show --config retrograph.toml")]
-    Show {
-        #[command(flatten)]
-        settings: SettingArguments,
-    },
-}
-
-/// The server a command is about, if it is not about a data directory.
-#[derive(Debug, Default, Args)]
-pub struct ServerArguments {
-    /// Ask a server in place of opening the data directory: http://host:port or https://host:port
-    /// [default: $RETROGRAPH_SERVER, unless --data is given]
-    #[arg(long, value_name = "URL")]
-    pub server: Option<String>,
-    /// Log in with what this file holds: user:password or an API key [default: $RETROGRAPH_API_KEY, else
-    /// $RETROGRAPH_USER and $RETROGRAPH_PASSWORD, else admin.credential of the data directory of a server on
-    /// this machine]
-    #[arg(long, value_name = "FILE")]
-    pub credential: Option<PathBuf>,
-    /// Trust the servers that these authorities vouch for, in PEM [default: $RETROGRAPH_CA, else those the
-    /// system trusts]
-    #[arg(long, value_name = "FILE")]
-    pub ca: Option<PathBuf>,
-    /// Show this certificate to the server, in PEM with its chain; it is the login where no other credentials
-    /// are given [default: $RETROGRAPH_CLIENT_CERTIFICATE, else none]
-    #[arg(long, value_name = "FILE")]
-    pub client_certificate: Option<PathBuf>,
-    /// The private key of that certificate, in PEM [default: $RETROGRAPH_CLIENT_KEY, else the file of the
-    /// certificate]
-    #[arg(long, value_name = "FILE")]
-    pub client_key: Option<PathBuf>,
-    /// Send credentials to another machine unencrypted
-    #[arg(long)]
-    pub allow_plaintext: bool,
-}
-
-/// The moment a command reads.
-#[derive(Debug, Default, Args)]
-#[group(multiple = false)]
-pub struct MomentArguments {
-    /// Read the graph as it was at an instant, such as 2026-01-10T12:00:00Z
-    #[arg(long, value_name = "INSTANT", value_parser = crate::moment::parse_instant)]
-    as_of: Option<retrograph_graph::ids::SystemTime>,
-    /// Read the graph as it was after a commit
-    #[arg(long, value_name = "VERSION")]
-    as_of_version: Option<u64>,
-}
-
-impl MomentArguments {
-    /// The moment that was asked for.
-    pub fn moment(&self) -> Moment {
-        match (self.as_of, self.as_of_version) {
-            (Some(instant), _) => Moment::Instant(instant),
-            (None, Some(version)) => Moment::Version(retrograph_graph::ids::Version(version)),
-            (None, None) => Moment::Now,
-        }
-    }
-}
-
-/// `retrograph query`
-#[derive(Debug, Default, Args)]
-#[command(
-    after_help = "Example: retrograph query harbor --as-of 2026-01-10T12:00:00Z --param \
-    id=A-1177 'MATCH (:Account {id: $id})-[:PAID]->(b) RETURN DISTINCT b.id'"
-)]
-pub struct QueryArguments {
-    /// Set by the commands whose statements change nothing, so that they leave a backup as it is.
-    #[arg(skip)]
-    pub only_looks: bool,
-    /// The graph; not needed if there is just one
-    #[arg(required_unless_present = "file")]
-    pub graph: Option<String>,
-    /// One or more statements, separated by semicolons; `-` reads them from standard input
-    #[arg(conflicts_with = "file")]
-    pub text: Option<String>,
-    /// Read the statements from a file
-    #[arg(long, value_name = "FILE")]
-    pub file: Option<PathBuf>,
-    #[command(flatten)]
-    pub script: EncodingArguments,
-    /// A parameter: JSON where the value is JSON, else a string. Can be given many times
-    #[arg(long = "param", value_name = "NAME=VALUE", value_parser = crate::parameters::parse_pair)]
-    pub parameters: Vec<crate::parameters::Pair>,
-    /// Parameters from a file that holds a JSON object
-    #[arg(long, value_name = "FILE")]
-    pub params: Option<PathBuf>,
-    #[command(flatten)]
-    pub moment: MomentArguments,
-    /// The folder whose files LOAD CSV may read, as file:///name.csv
-    #[arg(long, value_name = "DIR")]
-    pub import_dir: Option<PathBuf>,
-    /// Have the answer stated in the ledger, and write the receipt to a file; who asked what goes to one beside it that
-    /// ends in .open
-    #[arg(long, value_name = "FILE")]
-    pub receipt: Option<PathBuf>,
-    /// With --receipt: write the promise of the receipt, which waits for no disk
-    #[arg(long, requires = "receipt")]
-    pub promise: bool,
-    /// Run one long query as a job of this name, which reads one version: if it is stopped, the same command goes on with it
-    #[arg(long, value_name = "NAME", requires = "to", conflicts_with = "receipt")]
-    pub job: Option<String>,
-    /// With --job: the file for the rows, as --output json or csv says
-    #[arg(long, value_name = "FILE", requires = "job")]
-    pub to: Option<PathBuf>,
-    /// How results are printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
-    #[arg(long)]
-    pub spreadsheet: bool,
-    /// Why the query is run, such as a case number; receipts record it, and policies can read it
-    #[arg(long, value_name = "TEXT")]
-    pub purpose: Option<String>,
-    /// Give up after a time such as 500ms, 10s or 2m
-    #[arg(long, value_name = "TIME", value_parser = retrograph_config::parse_duration)]
-    pub timeout: Option<Duration>,
-    /// Who runs the query, as recorded with commits [default: the user of the system; at a server, who
-    /// logged in]
-    #[arg(long, value_name = "NAME")]
-    pub actor: Option<String>,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph log`
-#[derive(Debug, Args)]
-#[command(after_help = "Example: retrograph log harbor --limit 5")]
-pub struct LogArguments {
-    /// The graph
-    pub graph: String,
-    /// How many commits
-    #[arg(long, value_name = "COUNT", default_value_t = 20)]
-    pub limit: u64,
-    #[command(flatten)]
-    pub moment: MomentArguments,
-    /// How they are printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph diff`
-#[derive(Debug, Args)]
-#[command(after_help = "A moment is the number of a version or an instant.\n\n\
-    Example: retrograph diff harbor 2026-01-10T12:00:00Z")]
-pub struct DiffArguments {
-    /// The graph
-    pub graph: String,
-    /// The first moment
-    #[arg(value_name = "FROM", value_parser = Point::parse)]
-    pub from: Point,
-    /// The second one [default: now]
-    #[arg(value_name = "TO", value_parser = Point::parse)]
-    pub to: Option<Point>,
-    /// How it is printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph blame`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "`elementId(n)` gives the id of an element, and `retrograph diff` lists those that changed.\n\n\
-    Example: retrograph blame harbor n:7"
-)]
-pub struct BlameArguments {
-    /// The graph
-    pub graph: String,
-    /// The element id of a node or a relationship, which may be deleted
-    pub element: String,
-    #[command(flatten)]
-    pub moment: MomentArguments,
-    /// How it is printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph undo`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "A commit is taken back by its version, unless later ones changed the same. An element is named by \
-    its id, and gets the state that it had at a moment.\n\n\
-    Example: retrograph undo harbor 4711\n         retrograph undo harbor n:7 --to 2026-01-10T12:00:00Z"
-)]
-pub struct UndoArguments {
-    /// The graph
-    pub graph: String,
-    /// The version of a commit, or the element id of a node or a relationship, which may be deleted
-    #[arg(value_name = "COMMIT|ELEMENT")]
-    pub what: String,
-    /// The moment whose state an element gets
-    #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
-    pub to: Option<Point>,
-    /// Bring back the other ends of its relationships, too
-    #[arg(long, requires = "to")]
-    pub neighbours: bool,
-    /// How it is printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph shell`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "Statements end with `;`, commands begin with `:` (try :help). When standard \
-    input is no terminal, its statements are run up to the first error.\n\n\
-    Example: echo 'MATCH (p:Person) RETURN count(p);' | retrograph shell harbor"
-)]
-pub struct ShellArguments {
-    /// The graph; not needed if there is just one
-    pub graph: Option<String>,
-    #[command(flatten)]
-    pub moment: MomentArguments,
-    /// The folder whose files LOAD CSV may read, as file:///name.csv
-    #[arg(long, value_name = "DIR")]
-    pub import_dir: Option<PathBuf>,
-    /// How results are printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
-    #[arg(long)]
-    pub spreadsheet: bool,
-    /// Who runs the queries, as recorded with commits [default: the user of the system; at a server, who
-    /// logged in]
-    #[arg(long, value_name = "NAME")]
-    pub actor: Option<String>,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph info`
-#[derive(Debug, Args)]
-#[command(after_help = "Example: retrograph info harbor --output json")]
-pub struct InfoArguments {
-    /// Only this graph
-    pub graph: Option<String>,
-    /// How it is printed
-    #[arg(long, value_enum, default_value_t = Format::Table)]
-    pub output: Format,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// `retrograph graph …`
-#[derive(Debug, Subcommand)]
-pub enum GraphAction {
-    /// Make an empty graph
-    #[command(after_help = "Example: retrograph graph create harbor")]
-    Create {
-        /// Its name: lower-case letters, digits, `-`, `_` and `.`
-        name: String,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Remove a graph with all that it ever held
-    #[command(after_help = "Example: retrograph graph drop trial")]
-    Drop {
-        /// Its name
-        name: String,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Give a graph another name
-    #[command(after_help = "Example: retrograph graph rename trial harbor")]
-    Rename {
-        /// Its name
-        name: String,
-        /// Its name from then on
-        to: String,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// Make a graph that begins as another one is, or was, and goes on by itself
-    #[command(
-        after_help = "Example: retrograph graph fork harbor trial --as-of 2026-01-10T12:00:00Z"
-    )]
-    Fork {
-        /// The graph there is
-        name: String,
-        /// The name of the new one
-        to: String,
-        /// The version or instant whose state the new one begins with [default: now]
-        #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
-        as_of: Option<Point>,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-    /// List the graphs
-    #[command(after_help = "Example: retrograph graph list --output json")]
-    List {
-        /// How they are printed
-        #[arg(long, value_enum, default_value_t = Format::Table)]
-        output: Format,
-        #[command(flatten)]
-        server: ServerArguments,
-    },
-}
-
-impl GraphAction {
-    /// The server that is asked.
-    pub const fn server(&self) -> &ServerArguments {
-        match self {
-            Self::Create { server, .. }
-            | Self::Drop { server, .. }
-            | Self::Rename { server, .. }
-            | Self::Fork { server, .. }
-            | Self::List { server, .. } => server,
-        }
-    }
 }
 
 #[cfg(test)]

@@ -6,15 +6,14 @@
 
 use std::time::Duration;
 
-use retrograph_engine::CancelToken;
-use retrograph_engine::{Parameters, Summary};
+use retrograph_engine::{CancelToken, Output, Parameters, Summary};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_server::Wanted;
 
 use crate::failure::Failure;
-use crate::moment::Moment;
-use crate::output::Printer;
+use crate::moment::{Moment, format_instant};
+use crate::output::{Format, Printer};
 use crate::terminal;
 
 /// A conversation with one graph at a time.
@@ -229,4 +228,23 @@ pub fn parameter(value: Option<Value>) -> Result<Value, Failure> {
         Some(value) => Ok(value),
         None => Err(Failure::new("the expression has no value")),
     }
+}
+
+/// Prints graphs.
+pub fn print_graphs(
+    graphs: &[ListedGraph],
+    format: Format,
+    out: &mut dyn std::io::Write,
+) -> Result<(), Failure> {
+    let mut printer = Printer::new(format, out, terminal::width());
+    printer.head(&["graph", "created"]);
+    for graph in graphs {
+        let created = graph.created.map(format_instant);
+        let cells = [
+            Value::from(graph.name.as_str()),
+            created.map_or(Value::Null, Value::from),
+        ];
+        printer.print(&cells.map(Output::Value));
+    }
+    Ok(printer.finish()?)
 }

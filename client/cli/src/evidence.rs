@@ -3,12 +3,16 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
+use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
 use retrograph_keys::VerifierKey;
-use retrograph_verify::{Checked, PublicKey, TreeHead, check};
+use retrograph_receipt::{ReceiptId, Statement};
+use retrograph_verify::{Checked, PublicKey, TreeHead, check, stated};
 
-use crate::conversation::Proof;
+use crate::conversation::{Conversation, Proof};
 use crate::failure::Failure;
+use crate::query::rows;
+use crate::terminal;
 
 /// The file of the opening that belongs to a receipt.
 pub fn opening_of(receipt: &Path) -> PathBuf {
@@ -119,4 +123,85 @@ pub fn tree(head: &retrograph_heads::TreeHead) -> TreeHead {
         size: head.size(),
         root: *head.root(),
     }
+}
+
+/// Makes the receipt in a file the one that `$id` and `$opening` are of, and uses its graph.
+pub fn ask_about(
+    session: &mut dyn Conversation,
+    path: &Path,
+    open: Option<&Path>,
+) -> Result<(), Failure> {
+    let statement = statement_of(path)?;
+    let beside = opening_of(path);
+    let open = open.or_else(|| Some(&*beside).filter(|path| path.exists()));
+    let opening = match open {
+        Some(path) => Value::Bytes(read(path)?.into()),
+        None => Value::Null,
+    };
+    session
+        .parameters_mut()
+        .insert("opening".to_owned(), opening);
+    match use_graph_of(session, &statement)? {
+        true => Ok(()),
+        false => Err(Failure::new(
+            "no graph here has this receipt for you; if a release has retired its graph, ask an administrator",
+        )),
+    }
+}
+
+/// What the receipt in a file states. It need not be signed by anybody known: the graph has to know it.
+pub fn statement_of(path: &Path) -> Result<Statement, Failure> {
+    stated(&read(path)?).map_err(|refusal| {
+        let path = path.display();
+        Failure::new(format!("{path} is no receipt: {refusal}"))
+    })
+}
+
+/// Makes a statement the one that `$id` is of, and uses the graph that made it. If that is not here, a restored copy
+/// that has the receipt answers. False if there is none.
+pub fn use_graph_of(
+    session: &mut dyn Conversation,
+    statement: &Statement,
+) -> Result<bool, Failure> {
+    let id = Value::string(statement.id.to_string());
+    session.parameters_mut().insert("id".to_owned(), id);
+    let own = ReceiptId(statement.graph).to_string().replace('-', "");
+    let mut copy = None;
+    for graph in session.graphs()? {
+        session.use_graph(&graph.name)?;
+        let id = rows(
+            session,
+            "CALL db.info() YIELD id RETURN [toLower(replace(id, '-', ''))]",
+        )?;
+        let is_own = id == [[Value::string(&*own)]];
+        let has_it = (is_own || copy.is_none())
+            && !rows(session, "CALL graph.receipt($id) YIELD receipt RETURN [1]")?.is_empty();
+        if is_own {
+            return Ok(has_it);
+        }
+        copy = copy.or(has_it.then_some(graph.name));
+    }
+    let Some(name) = copy else {
+        return Ok(false);
+    };
+    terminal::remark(&format!(
+        "the graph of the receipt is not here; its restored copy `{name}` answers"
+    ));
+    session.use_graph(&name)?;
+    Ok(true)
+}
+
+/// A receipt that the graph keeps.
+pub fn fetch(session: &mut dyn Conversation, id: Value) -> Result<Option<Proof>, Failure> {
+    session.parameters_mut().insert("id".to_owned(), id);
+    let asked = "CALL graph.receipt($id) YIELD receipt, opening RETURN [receipt, opening]";
+    let found = rows(session, asked)?;
+    let bytes = |value: Option<&Value>| match value {
+        Some(Value::Bytes(bytes)) => bytes.to_vec(),
+        _ => Vec::new(),
+    };
+    Ok(found.first().map(|row| Proof {
+        receipt: bytes(row.first()),
+        opening: bytes(row.get(1)),
+    }))
 }

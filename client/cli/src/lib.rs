@@ -36,6 +36,7 @@ mod json;
 mod log;
 mod manifest;
 mod moment;
+mod options;
 mod output;
 mod owner;
 mod parameters;
@@ -45,6 +46,8 @@ mod progress;
 #[cfg(feature = "psi")]
 mod psi;
 mod published;
+mod query;
+mod rejects;
 mod remote;
 mod scratch;
 mod session;
@@ -55,8 +58,10 @@ mod upgrade;
 
 use std::process::ExitCode;
 
-use args::{Command, ServerArguments, UpgradeAction};
+use args::Command;
+use options::ServerArguments;
 use remote::Place;
+use upgrade::UpgradeAction;
 
 /// Does what the arguments of the process ask for, and gives its exit code.
 pub fn run() -> ExitCode {
@@ -69,19 +74,25 @@ pub fn run() -> ExitCode {
     // Where a server has the data directory, it is asked.
     let reachable = |server: &ServerArguments| place(server).or_its_server(server);
     let result = match arguments.command {
-        Command::Query(arguments) => commands::query::run(&reachable(&arguments.server), arguments),
+        Command::Query(arguments) => query::run(&reachable(&arguments.server), arguments),
         Command::Shell(arguments) => shell::run(&reachable(&arguments.server), arguments),
-        Command::Log(arguments) => commands::past::log(&reachable(&arguments.server), arguments),
-        Command::Diff(arguments) => commands::past::diff(&reachable(&arguments.server), arguments),
-        Command::Blame(arguments) => {
-            commands::past::blame(&reachable(&arguments.server), arguments)
+        Command::Log(arguments) => {
+            commands::past::log::run(&reachable(&arguments.server), arguments)
         }
-        Command::Undo(arguments) => commands::past::undo(&reachable(&arguments.server), arguments),
+        Command::Diff(arguments) => {
+            commands::past::diff::run(&reachable(&arguments.server), arguments)
+        }
+        Command::Blame(arguments) => {
+            commands::past::blame::run(&reachable(&arguments.server), arguments)
+        }
+        Command::Undo(arguments) => {
+            commands::past::undo::run(&reachable(&arguments.server), arguments)
+        }
         Command::Retention { action } => {
-            commands::past::retention(&reachable(action.server()), action)
+            commands::past::retention::run(&reachable(action.server()), action)
         }
         Command::Tier { action } => {
-            commands::past::tier(&reachable(&action.listing().server), &action)
+            commands::past::tier::run(&reachable(&action.listing().server), &action)
         }
         Command::Ask(arguments) => {
             commands::copilot::ask::run(&reachable(&arguments.server), &arguments)
@@ -94,10 +105,10 @@ pub fn run() -> ExitCode {
             commands::manifest::manifest(&reachable(&arguments.server), &arguments)
         }
         Command::Replay(arguments) => {
-            commands::receipt::replay(&reachable(&arguments.server), &arguments)
+            commands::replay::run(&reachable(&arguments.server), &arguments)
         }
         Command::Receipts { action } => {
-            commands::audit::receipts(&reachable(action.server()), action)
+            commands::receipts::run(&reachable(action.server()), action)
         }
         Command::Audit(arguments) => {
             commands::audit::audit(&reachable(&arguments.server), arguments)
@@ -107,8 +118,8 @@ pub fn run() -> ExitCode {
         }
         Command::Key { action } => commands::key::run(&reachable, action),
         Command::Policy { action } => commands::policy::run(&reachable, action),
-        Command::Approval { action } => commands::system::approval::approval(&reachable, &action),
-        Command::Flag { action } => commands::system::approval::flag(&reachable, &action),
+        Command::Approval { action } => commands::system::approval::run(&reachable, &action),
+        Command::Flag { action } => commands::system::flag::run(&reachable, &action),
         Command::Hold { action } => {
             with_feature!("custody", commands::custody::hold::run(&reachable, &action))
         }
@@ -164,10 +175,8 @@ pub fn run() -> ExitCode {
         ),
         Command::Usage(arguments) => commands::governance::usage::run(&reachable, &arguments),
         Command::Report(arguments) => commands::governance::report::run(&reachable, &arguments),
-        Command::Forecast(arguments) => {
-            commands::governance::outlook::forecast(&reachable, &arguments)
-        }
-        Command::Why(arguments) => commands::governance::outlook::why(&reachable, &arguments),
+        Command::Forecast(arguments) => commands::governance::forecast::run(&reachable, &arguments),
+        Command::Why(arguments) => commands::governance::why::run(&reachable, &arguments),
         Command::Release { action } => commands::change::release::run(&reachable, &action),
         Command::Upgrade {
             action: UpgradeAction::Plan(arguments),

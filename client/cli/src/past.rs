@@ -189,6 +189,12 @@ pub fn blame(element: &str) -> String {
     )
 }
 
+/// From when to when, as `graph.receipts` is told.
+pub fn bounds(period: [&Option<Point>; 2]) -> String {
+    let bounds = period.map(|bound| bound.as_ref().map_or("null", Point::text));
+    bounds.join(", ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,12 +1,15 @@
 //! A ledger that a server publishes, read over HTTP.
 
+use std::io::Write as _;
 use std::path::Path;
 use std::rc::Rc;
+use std::time::UNIX_EPOCH;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use retrograph_heads::{Resource, SignedHead};
 use retrograph_identity::web_agent;
+use retrograph_keys::{KeyStatement, SignedNote, TrustedKeys, VerifierKey};
 use retrograph_ledger::{
     Hash, TILE_WIDTH, TileId, TileStore, TreeReader, leaf_hash, verify_inclusion,
 };
@@ -169,4 +172,48 @@ impl TileStore for Tiles<'_> {
             _ => Ok(None),
         }
     }
+}
+
+/// A record that introduces a key.
+pub type KeyNote<'r> = (&'r Record, KeyStatement, SignedNote);
+
+pub fn notes_of(records: &[Record]) -> Vec<KeyNote<'_>> {
+    let notes = records.iter().filter_map(|record| {
+        let note = SignedNote::parse(&record.data).ok()?;
+        Some((record, KeyStatement::read(&note).ok()?, note))
+    });
+    notes.collect()
+}
+
+/// The `pinned` keys, and those for which they or the roots vouch, the newest first.
+pub fn vouched(
+    notes: &[KeyNote<'_>],
+    roots: &[VerifierKey],
+    pinned: &[VerifierKey],
+) -> Vec<VerifierKey> {
+    let mut trusted = TrustedKeys::new(roots.to_vec());
+    for key in pinned {
+        trusted.pin(key.clone(), 0);
+    }
+    let is_new = |(_, of, _): &&KeyNote<'_>| !roots.contains(&of.key) && !pinned.contains(&of.key);
+    let mut waiting: Vec<_> = notes.iter().filter(is_new).collect();
+    // A key may be certified after it has handed over to the next.
+    loop {
+        let before = waiting.len();
+        waiting.retain(|(_, _, note)| trusted.learn(note).is_err());
+        if waiting.len() == before {
+            return trusted
+                .keys()
+                .iter()
+                .rev()
+                .map(|known| known.key.clone())
+                .collect();
+        }
+    }
+}
+
+/// Seconds since 1970.
+pub fn now() -> u64 {
+    let since = std::time::SystemTime::now().duration_since(UNIX_EPOCH);
+    since.map_or(0, |since| since.as_secs())
 }

@@ -8,9 +8,10 @@ use retrograph_daemon::{Opening, SessionError};
 use retrograph_engine::{
     AsOf, CancelToken, Control, Parameters, QueryError, RowSink, Summary, Views,
 };
+use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
-use retrograph_server::MemberIdentity;
-use retrograph_server::{Database, Receipt, Wanted};
+use retrograph_ingest::Source;
+use retrograph_server::{Database, DatabaseError, MemberIdentity, Receipt, Wanted};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};
 use crate::failure::Failure;
@@ -298,5 +299,13 @@ impl RowSink for FirstRow {
     fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
         self.0 = row.to_vec();
         Ok(Control::Stop)
+    }
+}
+
+/// The graph of a name, made if there is none.
+pub fn graph(database: &Database, name: &str) -> Result<Arc<Graph>, Failure> {
+    match database.graph_to_load(name) {
+        Err(DatabaseError::NoSuchGraph { .. }) => Ok(database.create_graph(name)?),
+        result => Ok(result?),
     }
 }

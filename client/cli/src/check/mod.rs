@@ -7,21 +7,41 @@ mod receipts;
 
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use retrograph_adapters::report::junit_of_all;
 use retrograph_adapters::{Adapter, Licence};
 use retrograph_graph::value::Value;
 
-use crate::args::CheckArguments;
 use crate::commands::adapter::contract::{Checks, checks_of, has_failed};
-use crate::evidence::read_text;
-use crate::evidence::write_file;
+use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind};
-use crate::output::print_table;
+use crate::output::{Format, print_table};
 use crate::progress::Progress;
 use crate::terminal;
 
 const CASE: &str = "case.toml";
 const ADAPTER: &str = "adapter.toml";
+
+/// `retrograph check`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "A case is a folder with a case.toml, or an adapter. It runs in a temporary database and needs no network.\n\n\
+    Example: retrograph check cases/harbor --junit results.xml"
+)]
+pub struct CheckArguments {
+    /// Cases, or folders whose subfolders are cases
+    #[arg(required = true, value_name = "FOLDER")]
+    pub folders: Vec<PathBuf>,
+    /// Write the results as JUnit XML to this file
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// First write the receipts that have a `query` in the case, in place of those that are there
+    #[arg(long)]
+    pub record: bool,
+    /// How the results are printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+}
 
 /// Runs all cases, and fails if a check of one does.
 pub fn run(arguments: &CheckArguments) -> Result<(), Failure> {

@@ -1,132 +1,66 @@
-//! `retrograph receipts` and `retrograph audit`: which answers have receipts, and what they tell.
+//! `retrograph audit`: what the receipts of a graph tell.
 
 #[cfg(feature = "privacy")]
 mod spending;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use retrograph_graph::value::Value;
 
-use super::query;
-use super::receipt::{rows, statement_of, use_graph_of};
-use crate::args::{AuditArguments, QueryArguments, ReceiptsAction};
-use crate::conversation::{Conversation, Proof};
-use crate::evidence::{write, write_file};
+use crate::conversation::Conversation;
+use crate::evidence::{fetch, write};
 use crate::failure::Failure;
-use crate::past::{Point, literal};
+use crate::options::{PeriodArguments, ServerArguments};
+use crate::output::Format;
+use crate::past::{Point, bounds, literal};
+use crate::query::{QueryArguments, rows};
 use crate::remote::Place;
-use crate::terminal;
+use crate::{query, terminal};
 
 /// How others check what is exported.
 const HOW_TO_CHECK: &str = include_str!("how_to_check.txt");
 
-/// `retrograph receipts …`
-pub fn receipts(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
-    let query = match action {
-        ReceiptsAction::Keep {
-            graph,
-            r#for: share,
-            roles,
-            required,
-            ..
-        } => QueryArguments {
-            text: Some(format!(
-                "CALL graph.issueReceipts({}, {share:?}, {required}, [{}])",
-                literal(&graph),
-                Vec::from_iter(roles.iter().map(|role| literal(role))).join(", ")
-            )),
-            graph: Some(graph),
-            ..QueryArguments::default()
-        },
-        ReceiptsAction::List {
-            graph,
-            period,
-            output,
-            ..
-        } => QueryArguments {
-            graph: Some(graph),
-            text: Some(format!(
-                "CALL graph.receipts({}) YIELD id, answeredAt, user, purpose, version, rows, query \
-                 RETURN id, answeredAt, user, purpose, version, rows, query",
-                bounds([&period.from, &period.to])
-            )),
-            output,
-            ..QueryArguments::default()
-        },
-        ReceiptsAction::RotateKey { lost, .. } => QueryArguments {
-            graph: Some("system".to_owned()),
-            text: Some(format!("CALL graph.rotateReceiptKey({lost})")),
-            ..QueryArguments::default()
-        },
-        ReceiptsAction::Redeem { promise, to, .. } => return redeem(place, &promise, &to),
-        ReceiptsAction::Get {
-            graph,
-            id,
-            commit,
-            to,
-            ..
-        } => {
-            let mut session = query::begin(place, &QueryArguments::default())?;
-            session.use_graph(&graph)?;
-            let none = || Failure::new("the graph has no such receipt for you");
-            return match commit {
-                Some(version) => write_file(&to, &of_commit(&*session, version)?.ok_or_else(none)?),
-                None => {
-                    let found = fetch(&mut *session, id.unwrap_or_default().into())?;
-                    write(&to, &found.ok_or_else(none)?)
-                }
-            };
-        }
-    };
-    query::run(place, query)
-}
-
-/// Fetches the receipt that was promised, from whichever graph has it.
-fn redeem(place: &Place, promise: &Path, to: &Path) -> Result<(), Failure> {
-    let statement = statement_of(promise)?;
-    let mut session = query::begin(place, &QueryArguments::default())?;
-    if use_graph_of(&mut *session, &statement)?
-        && let Some(proof) = fetch(&mut *session, Value::string(statement.id.to_string()))?
-    {
-        return write(to, &proof);
-    }
-    Err(Failure::new(
-        "no graph here has this receipt for you; once the deadline has passed that `retrograph verify` tells, the promise is \
-         broken",
-    ))
-}
-
-/// From when to when, as `graph.receipts` is told.
-fn bounds(period: [&Option<Point>; 2]) -> String {
-    let bounds = period.map(|bound| bound.as_ref().map_or("null", Point::text));
-    bounds.join(", ")
-}
-
-/// The receipt of the commit that made a version.
-fn of_commit(session: &dyn Conversation, version: u64) -> Result<Option<Vec<u8>>, Failure> {
-    let asked = format!("CALL graph.commitReceipt({version}) YIELD receipt RETURN [receipt]");
-    Ok(
-        match rows(session, &asked)?.first().and_then(|row| row.first()) {
-            Some(Value::Bytes(receipt)) => Some(receipt.to_vec()),
-            _ => None,
-        },
-    )
-}
-
-/// A receipt that the graph keeps.
-fn fetch(session: &mut dyn Conversation, id: Value) -> Result<Option<Proof>, Failure> {
-    session.parameters_mut().insert("id".to_owned(), id);
-    let asked = "CALL graph.receipt($id) YIELD receipt, opening RETURN [receipt, opening]";
-    let found = rows(session, asked)?;
-    let bytes = |value: Option<&Value>| match value {
-        Some(Value::Bytes(bytes)) => bytes.to_vec(),
-        _ => Vec::new(),
-    };
-    Ok(found.first().map(|row| Proof {
-        receipt: bytes(row.first()),
-        opening: bytes(row.get(1)),
-    }))
+/// `retrograph audit`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph audit harbor --month 2026-01 --export january\n\n\
+    The report has a line for each user and purpose. An export is a folder of receipts with the key that signed them, \
+    which others check without Retrograph; it says how."
+)]
+pub struct AuditArguments {
+    /// The graph
+    #[arg(required_unless_present = "pack")]
+    pub graph: Option<String>,
+    /// Rebuild the spending of privacy budgets from a folder that --export has written, without a server
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["graph", "from", "to", "month", "user", "tenant", "purpose", "export"])]
+    pub pack: Option<PathBuf>,
+    /// The public key that the receipts of the pack must be signed with [default: signing.pub of the pack]
+    #[arg(long, value_name = "FILE", requires = "pack")]
+    pub log_key: Option<PathBuf>,
+    #[command(flatten)]
+    pub period: PeriodArguments,
+    /// Answers given in a month, such as 2026-01, by UTC
+    #[arg(long, value_name = "MONTH", conflicts_with_all = ["from", "to"], value_parser = Point::parse_month)]
+    pub month: Option<[Point; 2]>,
+    /// Those of one user
+    #[arg(long, value_name = "NAME")]
+    pub user: Option<String>,
+    /// Those of the users of one tenant
+    #[arg(long, value_name = "NAME")]
+    pub tenant: Option<String>,
+    /// Those for one purpose, such as a case
+    #[arg(long, value_name = "TEXT")]
+    pub purpose: Option<String>,
+    /// Write the receipts into a new folder, too
+    #[arg(long, value_name = "DIR")]
+    pub export: Option<PathBuf>,
+    /// How the report is printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    #[command(flatten)]
+    pub server: ServerArguments,
 }
 
 /// `retrograph audit`

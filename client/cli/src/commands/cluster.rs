@@ -1,26 +1,28 @@
 //! `retrograph cluster`: make a cluster, join one, see how it is, and change who belongs to it and who leads.
 
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, Write};
+use std::fs::{DirBuilder, OpenOptions};
+use std::io::Write;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
+use clap::Subcommand;
+use clap::builder::TypedValueParser;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
-use retrograph_members::AskError;
-use retrograph_members::{Authority, Credentials, ask_once};
+use retrograph_members::{AskError, Authority, Credentials};
 use retrograph_raft::MemberId;
 use retrograph_server::{Database, MemberIdentity, OpenOptions as Opening};
 
-use crate::args::{ClusterAction, QueryArguments};
-use crate::commands::query;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::format_instant;
+use crate::options::ServerArguments;
+use crate::output::Format;
 use crate::owner::act_as_owner_of;
 use crate::past::literal;
-use crate::remote::Connection;
-use crate::remote::Place;
-use crate::terminal;
+use crate::query::QueryArguments;
+use crate::remote::{Connection, Place, ask_member};
+use crate::{query, terminal};
 
 /// Who holds it can join.
 const AUTHORITY: &str = "authority.pem";
@@ -31,6 +33,155 @@ const SYSTEM: &str = "system";
 /// How long `join` waits for a member that is starting, and between its attempts.
 const STARTING_TIME: Duration = Duration::from_secs(10);
 const STARTING_PAUSE: Duration = Duration::from_millis(100);
+
+/// `retrograph cluster …`
+#[derive(Debug, Subcommand)]
+pub enum ClusterAction {
+    /// Make the first member of a new cluster of a data directory, which keeps what it has
+    #[command(
+        after_help = "No server may have the data directory open. Serve it then as ever.\n\n\
+        Example: retrograph cluster init --data ./data --address 10.0.0.5:7690"
+    )]
+    Init {
+        /// Where the other members will reach this one
+        #[arg(long, value_name = "HOST:PORT")]
+        address: String,
+    },
+    /// Make a new data directory a member of a cluster that runs
+    #[command(
+        after_help = "Bring the file cluster/authority.pem of another member's data directory to this machine \
+        first.\n\n\
+        Example: retrograph cluster join --data ./data --address 10.0.0.6:7690 --authority authority.pem 10.0.0.5:7690"
+    )]
+    Join {
+        /// Where the other members will reach this one
+        #[arg(long, value_name = "HOST:PORT")]
+        address: String,
+        /// The authority of the cluster, from the folder `cluster` of a member's data directory
+        #[arg(long, value_name = "FILE")]
+        authority: PathBuf,
+        /// A member that runs
+        #[arg(value_name = "HOST:PORT")]
+        member: String,
+    },
+    /// Make a new cluster of this member when a majority is gone for good
+    #[command(
+        after_help = "Take the member that has most, as `cluster status` of the survivors tells, and no server may have its \
+        data directory open. What the others acknowledged without it is lost: they must not run any more, and join as \
+        new members with empty directories.\n\n\
+        Example: retrograph cluster recover --data ./data"
+    )]
+    Recover,
+    /// List the members: who leads, who is up, what each lacks
+    #[command(after_help = "Example: retrograph cluster status --data ./data")]
+    Status {
+        /// How they are printed
+        #[arg(long, value_enum)]
+        output: Option<Format>,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Take a member out of the cluster, whether it runs or not
+    #[command(after_help = "Example: retrograph cluster remove 3 --data ./data")]
+    Remove {
+        /// Its number, as `cluster status` lists it
+        member: u64,
+        /// Remove it although that leaves the cluster or a graph without a majority
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have the only remaining holder of a graph go on with its copy
+    #[command(
+        after_help = "Remove the lost holders first. What they acknowledged without the survivor is lost.\n\n\
+        Example: retrograph cluster recover-graph harbor --data ./data"
+    )]
+    RecoverGraph {
+        /// The graph
+        graph: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have the member leave whose data directory this is
+    #[command(after_help = "Example: retrograph cluster leave --data ./data")]
+    Leave {
+        /// Leave although that leaves the cluster or a graph without a majority
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have a member do without clients, as before work on its machine: another one leads, and drivers use the others
+    #[command(after_help = "Example: retrograph cluster drain 3 --data ./data")]
+    Drain {
+        /// Its number, as `cluster status` lists it
+        member: u64,
+        /// Have it serve clients again
+        #[arg(long)]
+        undo: bool,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Compare the copies of a graph that the members have; one that differs from most is taken out of use
+    #[command(after_help = "The members do so by themselves once a day.\n\n\
+        Example: retrograph cluster compare harbor --data ./data")]
+    Compare {
+        /// The graph
+        graph: String,
+        /// How the result is printed
+        #[arg(long, value_enum)]
+        output: Option<Format>,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have some members hold a graph, and no others
+    #[command(
+        after_help = "The graph is used meanwhile. It is done once `members` and `copies` of \
+        `CALL cluster.graphs()` agree.\n\n\
+        Example: retrograph cluster move-graph harbor 2 3 4 --data ./data"
+    )]
+    MoveGraph {
+        /// Its name
+        graph: String,
+        /// Their numbers, as `cluster status` lists them
+        #[arg(required_unless_present_any = ["all", "cancel"])]
+        members: Vec<u64>,
+        /// Have all members hold it, as those that were never moved
+        #[arg(long, conflicts_with = "members")]
+        all: bool,
+        /// End a move that is under way; the graph stays on the members that vote on it
+        #[arg(long, conflicts_with_all = ["members", "all"])]
+        cancel: bool,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Have another member lead, as before the one that does is stopped
+    #[command(after_help = "Example: retrograph cluster transfer-leader 2 --data ./data")]
+    TransferLeader {
+        /// Its number, as `cluster status` lists it
+        member: u64,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+}
+
+impl ClusterAction {
+    /// The server that is asked, if one is.
+    pub const fn server(&self) -> Option<&ServerArguments> {
+        match self {
+            Self::Init { .. } | Self::Join { .. } | Self::Recover => None,
+            Self::Status { server, .. }
+            | Self::Remove { server, .. }
+            | Self::Leave { server, .. }
+            | Self::RecoverGraph { server, .. }
+            | Self::Drain { server, .. }
+            | Self::Compare { server, .. }
+            | Self::MoveGraph { server, .. }
+            | Self::TransferLeader { server, .. } => Some(server),
+        }
+    }
+}
 
 /// Runs the action.
 pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Failure> {
@@ -288,23 +439,6 @@ fn ask_to_join(
     }
 }
 
-/// Asks a member with the keys of its cluster.
-pub fn ask_member(
-    credentials: &Credentials,
-    member: &str,
-    topic: &str,
-    question: Vec<u8>,
-) -> Result<Vec<u8>, AskError> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    let runtime = runtime
-        .map_err(|error| AskError::Unreachable(format!("cannot start a thread: {error}")))?;
-    runtime
-        .block_on(ask_once(credentials, member, topic, question.into()))
-        .map(Vec::from)
-}
-
 /// Whether others can be told an address.
 fn check_address(address: &str) -> Result<(), Failure> {
     let is_address = address.rsplit_once(':').is_some_and(|(host, port)| {
@@ -359,7 +493,7 @@ fn leave(data: &Path, authority: &Authority, credentials: &Credentials) -> Resul
 }
 
 /// Has a member run a statement about the cluster.
-fn ask(place: &Place, text: String, output: Option<crate::output::Format>) -> Result<(), Failure> {
+fn ask(place: &Place, text: String, output: Option<Format>) -> Result<(), Failure> {
     if let Place::Here(data) = place {
         return Err(Failure::of(
             Kind::Data,

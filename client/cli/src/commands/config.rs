@@ -3,13 +3,34 @@
 use std::io::Write;
 use std::path::Path;
 
+use clap::Subcommand;
+use clap::builder::TypedValueParser;
 use retrograph_config::Origin;
 use retrograph_daemon::check::surroundings;
 
-use crate::args::ConfigAction;
 use crate::failure::{Failure, Kind};
 use crate::settings::SettingArguments;
 use crate::terminal;
+
+/// `retrograph config …`
+#[derive(Debug, Subcommand)]
+pub enum ConfigAction {
+    /// Find what is wrong with the configuration of a server, before it starts
+    #[command(after_help = "Example: retrograph config check --config retrograph.toml")]
+    Check {
+        /// The server runs: leave its data directory and its addresses alone
+        #[arg(long)]
+        running: bool,
+        #[command(flatten)]
+        settings: SettingArguments,
+    },
+    /// Print the settings in effect, as TOML, and where each comes from
+    #[command(after_help = "Example: retrograph config show --config retrograph.toml")]
+    Show {
+        #[command(flatten)]
+        settings: SettingArguments,
+    },
+}
 
 /// Runs the action.
 pub fn run(data: Option<&Path>, action: &ConfigAction) -> Result<(), Failure> {

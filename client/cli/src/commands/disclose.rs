@@ -1,13 +1,55 @@
 //! `retrograph disclose`: the proof of a part, which shows nothing else.
 
-use retrograph_graph::value::Value;
+use std::path::PathBuf;
 
-use super::query;
-use super::receipt::{ask_about, rows};
-use crate::args::{DiscloseArguments, QueryArguments};
-use crate::evidence::write_file;
+use clap::{ArgGroup, Args};
+use retrograph_graph::value::Value;
+use retrograph_receipt::Claim;
+
+use crate::evidence::{ask_about, write_file};
 use crate::failure::Failure;
+use crate::options::{MomentArguments, ServerArguments};
+use crate::query;
+use crate::query::{QueryArguments, rows};
 use crate::remote::Place;
+
+/// `retrograph disclose`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph disclose r.cose --row 3 --to row.proof\n\n\
+    Whoever has the receipt checks it with `retrograph verify r.cose --log-key signing.pub --row row.proof`."
+)]
+#[command(group = ArgGroup::new("what").required(true).args(["row", "fields", "property"]))]
+pub struct DiscloseArguments {
+    /// The receipt
+    #[arg(required_unless_present = "property", conflicts_with = "property")]
+    pub receipt: Option<PathBuf>,
+    /// Which row, counted from 1 in the order in which the query gives them
+    #[arg(long, value_name = "NUMBER")]
+    pub row: Option<u32>,
+    /// Write an SD-JWT that shows these of query, parameters, principal, purpose and rows
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub fields: Vec<Claim>,
+    /// Prove that a commit left an element with this property
+    #[arg(long, value_name = "NAME", requires_all = ["graph", "element"])]
+    pub property: Option<String>,
+    /// With --property: the graph
+    #[arg(long, requires = "property")]
+    pub graph: Option<String>,
+    /// With --property: the id of the element, such as n:7
+    #[arg(long, value_name = "ID", requires = "property")]
+    pub element: Option<String>,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    /// Where the proof is written
+    #[arg(long, value_name = "FILE")]
+    pub to: PathBuf,
+    /// The opening [default: beside the receipt, or what the graph keeps]
+    #[arg(long, value_name = "FILE")]
+    pub open: Option<PathBuf>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// `retrograph disclose`
 pub fn disclose(place: &Place, arguments: &DiscloseArguments) -> Result<(), Failure> {

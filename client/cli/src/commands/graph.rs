@@ -1,17 +1,85 @@
 //! `retrograph graph`: make, fork, rename, drop and list graphs.
 
-use retrograph_engine::Output;
-use retrograph_graph::value::Value;
+use clap::Subcommand;
+use clap::builder::TypedValueParser;
 
-use super::query;
-use crate::args::{GraphAction, QueryArguments};
-use crate::conversation::ListedGraph;
+use crate::conversation::print_graphs;
 use crate::failure::Failure;
-use crate::moment::format_instant;
-use crate::output::{Format, Printer};
+use crate::options::ServerArguments;
+use crate::output::Format;
+use crate::past::Point;
+use crate::query::QueryArguments;
 use crate::remote::{Connection, Place};
 use crate::session::{list, open, open_or_create, open_to_look};
-use crate::{past, terminal};
+use crate::{past, query, terminal};
+
+/// `retrograph graph …`
+#[derive(Debug, Subcommand)]
+pub enum GraphAction {
+    /// Make an empty graph
+    #[command(after_help = "Example: retrograph graph create harbor")]
+    Create {
+        /// Its name: lower-case letters, digits, `-`, `_` and `.`
+        name: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Remove a graph with all that it ever held
+    #[command(after_help = "Example: retrograph graph drop trial")]
+    Drop {
+        /// Its name
+        name: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Give a graph another name
+    #[command(after_help = "Example: retrograph graph rename trial harbor")]
+    Rename {
+        /// Its name
+        name: String,
+        /// Its name from then on
+        to: String,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Make a graph that begins as another one is, or was, and goes on by itself
+    #[command(
+        after_help = "Example: retrograph graph fork harbor trial --as-of 2026-01-10T12:00:00Z"
+    )]
+    Fork {
+        /// The graph there is
+        name: String,
+        /// The name of the new one
+        to: String,
+        /// The version or instant whose state the new one begins with [default: now]
+        #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
+        as_of: Option<Point>,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// List the graphs
+    #[command(after_help = "Example: retrograph graph list --output json")]
+    List {
+        /// How they are printed
+        #[arg(long, value_enum, default_value_t = Format::Table)]
+        output: Format,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+}
+
+impl GraphAction {
+    /// The server that is asked.
+    pub const fn server(&self) -> &ServerArguments {
+        match self {
+            Self::Create { server, .. }
+            | Self::Drop { server, .. }
+            | Self::Rename { server, .. }
+            | Self::Fork { server, .. }
+            | Self::List { server, .. } => server,
+        }
+    }
+}
 
 /// Runs the action.
 pub fn run(place: &Place, action: &GraphAction) -> Result<(), Failure> {
@@ -67,7 +135,7 @@ pub fn run(place: &Place, action: &GraphAction) -> Result<(), Failure> {
                 Place::There(server) => Connection::open(server)?.graphs()?,
             };
             let mut out = terminal::results();
-            print(&graphs, *output, &mut out)
+            print_graphs(&graphs, *output, &mut out)
         }
     }
 }
@@ -77,23 +145,4 @@ fn say(text: &str) {
     if terminal::is_watched() {
         terminal::remark(text);
     }
-}
-
-/// Prints graphs.
-pub fn print(
-    graphs: &[ListedGraph],
-    format: Format,
-    out: &mut dyn std::io::Write,
-) -> Result<(), Failure> {
-    let mut printer = Printer::new(format, out, terminal::width());
-    printer.head(&["graph", "created"]);
-    for graph in graphs {
-        let created = graph.created.map(format_instant);
-        let cells = [
-            Value::from(graph.name.as_str()),
-            created.map_or(Value::Null, Value::from),
-        ];
-        printer.print(&cells.map(Output::Value));
-    }
-    Ok(printer.finish()?)
 }

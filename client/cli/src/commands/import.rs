@@ -1,15 +1,14 @@
 //! `retrograph import`: a source into a graph, as a job that can be stopped and resumed.
 
+pub mod arguments;
 mod at_server;
 mod neo4j;
-mod rejects;
 mod tables;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub(super) use rejects::Rejects;
 use retrograph_daemon::{actor, index_builds};
 use retrograph_engine::Output;
 use retrograph_formats::GraphmlSource;
@@ -21,15 +20,16 @@ use retrograph_ingest::{
     JobName, LoadError, LoadOptions, LoadReport, Observer, Progress as Position, Reject, Source,
     SourceError, checksum_of, load, origin_of, other_loads,
 };
-use retrograph_server::{Database, DatabaseError};
+use retrograph_server::Database;
 
-use crate::args::{ImportArguments, ImportSource};
+use self::arguments::{ImportArguments, ImportSource};
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::output::{Format, Printer};
 use crate::progress::Progress;
+use crate::rejects::Rejects;
 use crate::remote::{Connection, Place};
-use crate::session::open_or_create;
+use crate::session::{graph, open_or_create};
 use crate::{builds, terminal};
 
 /// How many rejects neo4j-admin passes over unless it is told.
@@ -191,14 +191,6 @@ fn tell(report: &LoadReport, rejects: &Rejects) -> Result<(), Failure> {
         ));
     }
     Ok(())
-}
-
-/// The graph of a name, made if there is none.
-pub(super) fn graph(database: &Database, name: &str) -> Result<Arc<Graph>, Failure> {
-    match database.graph_to_load(name) {
-        Err(DatabaseError::NoSuchGraph { .. }) => Ok(database.create_graph(name)?),
-        result => Ok(result?),
-    }
 }
 
 /// Says so if the file was loaded before under another name: what it loaded then stays.

@@ -7,19 +7,34 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use clap::Args;
+use clap::builder::TypedValueParser;
 use retrograph_engine::{Collected, Output, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_server::{Database, GraphInfo};
 
-use crate::args::InfoArguments;
 use crate::failure::Failure;
 use crate::moment::format_instant;
-use crate::output::Printer;
+use crate::options::ServerArguments;
+use crate::output::{Format, Printer};
 use crate::remote::{Connection, Place};
 use crate::session::open_to_look;
 use crate::terminal;
+
+/// `retrograph info`
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph info harbor --output json")]
+pub struct InfoArguments {
+    /// Only this graph
+    pub graph: Option<String>,
+    /// How it is printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Prints one row for each graph, or everything about one of them.
 pub fn run(place: &Place, arguments: &InfoArguments) -> Result<(), Failure> {

@@ -1,29 +1,100 @@
 //! `retrograph key`: a root that is kept offline, its certificates for the keys of servers, and which keys follow from it.
 
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::{Args, Subcommand};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use retrograph_keys::{
-    FileKeys, KeyName, KeyStatement, KeyStore, Seal, SignedNote, TrustedKeys, VerifierKey,
-};
+use retrograph_keys::{FileKeys, KeyName, KeyStatement, KeyStore, Seal, SignedNote, VerifierKey};
 
-use super::query;
-use super::receipt::rows;
-use super::witness::now;
-use crate::args::{KeyAction, QueryArguments, ServerArguments, TrustedArguments};
-use crate::evidence::{self, verifier_keys, write_file};
+use crate::evidence::{verifier_keys, write_file};
 use crate::failure::{Failure, chain};
 use crate::moment::format_instant;
-use crate::published::{PublishedLedger, Record};
+use crate::options::ServerArguments;
+use crate::published::{PublishedLedger, Record, notes_of, now, vouched};
+use crate::query::{QueryArguments, rows};
 use crate::remote::Place;
-use crate::terminal;
+use crate::{evidence, query, terminal};
 
 /// The files in the folder of a root: its sealed key, the public one, and the note that introduces it.
 const KEYS: &str = "root.keys";
 const PUBLIC: &str = "root.pub";
 const NOTE: &str = "root.note";
+
+/// `retrograph key …`
+#[derive(Debug, Subcommand)]
+pub enum KeyAction {
+    /// Make a root, on a machine that is not connected: root.pub is what those who check receipts are given
+    #[command(
+        after_help = "Example: retrograph key root /media/stick/root --passphrase-file phrase"
+    )]
+    Root {
+        /// A new folder for it
+        folder: PathBuf,
+        /// The file with the passphrase that seals it
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: PathBuf,
+        /// Its name, best a URL without its scheme
+        #[arg(long, default_value = "root")]
+        name: KeyName,
+        /// root.pub of a root that is lost; root.note is then to be recorded at a server
+        #[arg(long, value_name = "FILE")]
+        replaces: Option<PathBuf>,
+    },
+    /// Print the note that introduces the key of a server, for a root to certify
+    #[command(after_help = "Example: retrograph key note > db1.note")]
+    Note {
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Print a note with the signature of a root added
+    #[command(
+        after_help = "Example: retrograph key certify db1.note --root /media/stick/root --passphrase-file phrase > db1.cert"
+    )]
+    Certify {
+        /// The note
+        note: PathBuf,
+        /// The folder of the root
+        #[arg(long, value_name = "DIR")]
+        root: PathBuf,
+        /// The file with its passphrase
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: PathBuf,
+    },
+    /// Record a certified note, or the note of a new root, in the ledger of the graph `system`
+    #[command(after_help = "Example: retrograph key record db1.cert")]
+    Record {
+        /// The note
+        note: PathBuf,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Print the keys of all members that a root vouches for, as `--log-key` takes them
+    #[command(
+        after_help = "Example: retrograph key trusted http://db1:7474/ledger/system --root root.pub > signing.pub"
+    )]
+    Trusted(TrustedArguments),
+}
+
+/// `retrograph key trusted`
+#[derive(Debug, Args)]
+pub struct TrustedArguments {
+    /// Where the ledger of the graph `system` is published
+    pub ledger: String,
+    /// The public key of the root
+    #[arg(long, value_name = "FILE")]
+    pub root: PathBuf,
+    /// A tree head of that ledger from a witness: a new root counts if it was announced before
+    #[arg(long, value_name = "FILE", requires = "witness_key")]
+    pub head: Option<PathBuf>,
+    /// The public keys of witnesses that must all have signed that head, one a line
+    #[arg(long, value_name = "FILE", requires = "head")]
+    pub witness_key: Option<PathBuf>,
+    /// The certificate authorities of the address [default: those of the system]
+    #[arg(long, value_name = "FILE")]
+    pub ca: Option<PathBuf>,
+}
 
 /// Runs the action; `place` tells where a server is.
 pub fn run(place: &dyn Fn(&ServerArguments) -> Place, action: KeyAction) -> Result<(), Failure> {
@@ -162,44 +233,6 @@ fn trusted(arguments: &TrustedArguments) -> Result<(), Failure> {
         writeln!(out, "{key}")?;
     }
     Ok(())
-}
-
-/// A record that introduces a key.
-pub(super) type KeyNote<'r> = (&'r Record, KeyStatement, SignedNote);
-
-pub(super) fn notes_of(records: &[Record]) -> Vec<KeyNote<'_>> {
-    let notes = records.iter().filter_map(|record| {
-        let note = SignedNote::parse(&record.data).ok()?;
-        Some((record, KeyStatement::read(&note).ok()?, note))
-    });
-    notes.collect()
-}
-
-/// The `pinned` keys, and those for which they or the roots vouch, the newest first.
-pub(super) fn vouched(
-    notes: &[KeyNote<'_>],
-    roots: &[VerifierKey],
-    pinned: &[VerifierKey],
-) -> Vec<VerifierKey> {
-    let mut trusted = TrustedKeys::new(roots.to_vec());
-    for key in pinned {
-        trusted.pin(key.clone(), 0);
-    }
-    let is_new = |(_, of, _): &&KeyNote<'_>| !roots.contains(&of.key) && !pinned.contains(&of.key);
-    let mut waiting: Vec<_> = notes.iter().filter(is_new).collect();
-    // A key may be certified after it has handed over to the next.
-    loop {
-        let before = waiting.len();
-        waiting.retain(|(_, _, note)| trusted.learn(note).is_err());
-        if waiting.len() == before {
-            return trusted
-                .keys()
-                .iter()
-                .rev()
-                .map(|known| known.key.clone())
-                .collect();
-        }
-    }
 }
 
 /// The root that a record announces, if witnesses have seen that.

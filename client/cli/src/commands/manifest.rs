@@ -1,16 +1,33 @@
 //! `retrograph manifest`
 
-use std::io::Write as _;
-
+use clap::Args;
 use retrograph_graph::value::Value;
 
-use super::query;
-use super::receipt::rows;
-use crate::args::{ManifestArguments, ManifestForm, QueryArguments};
 use crate::failure::Failure;
-use crate::manifest::{Manifest, document, events, signed_head};
+use crate::manifest::{Manifest, ManifestForm, print, signed_head};
+use crate::options::ServerArguments;
+use crate::query;
+use crate::query::{QueryArguments, rows};
 use crate::remote::Place;
-use crate::terminal;
+
+/// `retrograph manifest`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph manifest harbor people > people.manifest\n\n\
+    `retrograph verify --manifest people.manifest --log-key signing.pub` checks it, without a server."
+)]
+pub struct ManifestArguments {
+    /// The graph
+    pub graph: String,
+    /// The name of the job or index; of an import that of its file, unless --job gave another
+    pub job: String,
+    /// How it is written
+    #[arg(long = "as", value_enum, default_value_t = ManifestForm::Lines)]
+    pub form: ManifestForm,
+    /// The server.
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Prints the manifest of a job.
 pub fn manifest(place: &Place, arguments: &ManifestArguments) -> Result<(), Failure> {
@@ -43,19 +60,4 @@ pub fn manifest(place: &Place, arguments: &ManifestArguments) -> Result<(), Fail
     let mut manifest = Manifest::new(graph, &head, first)?;
     steps.try_for_each(|step| manifest.push(&head, step))?;
     print(&manifest, arguments.form)
-}
-
-/// Prints a manifest in a form.
-pub fn print(manifest: &Manifest, form: ManifestForm) -> Result<(), Failure> {
-    let lines = match form {
-        ManifestForm::Lines => manifest.lines(),
-        ManifestForm::Rollup => manifest.rolled_up().lines(),
-        ManifestForm::Prov => vec![document(manifest)],
-        ManifestForm::Openlineage => events(manifest),
-    };
-    let mut out = terminal::results();
-    for line in lines {
-        writeln!(out, "{line}")?;
-    }
-    Ok(())
 }

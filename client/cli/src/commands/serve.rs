@@ -2,13 +2,27 @@
 
 use std::path::Path;
 
+use clap::Args;
 use retrograph_config::Settings;
 use retrograph_daemon::{Daemon, OpenedDaemon};
 
-use crate::args::ServeArguments;
 use crate::failure::Failure;
 use crate::interrupt::interruptible;
+use crate::settings::SettingArguments;
 use crate::{log, terminal};
+
+/// `retrograph serve`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Every setting has a flag, a variable of the environment and a key in the file: see \
+    docs/reference/configuration.md. Users log in. At the first start there is one, admin, whose password \
+    is in the file admin.credential of the data directory, readable by its owner only.\n\n\
+    Example: retrograph serve --data ./demo-data --graph harbor"
+)]
+pub struct ServeArguments {
+    #[command(flatten)]
+    pub settings: SettingArguments,
+}
 
 /// Serves until interrupted; then everything is made durable, so that the next start is quick.
 pub fn run(data: Option<&Path>, arguments: &ServeArguments) -> Result<(), Failure> {

@@ -1,23 +1,45 @@
 //! `retrograph user`: what the owner of a data directory does about its users without logging in.
 
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use clap::Subcommand;
+use clap::builder::TypedValueParser;
 use retrograph_cluster::PasswordReset;
 use retrograph_daemon::actor;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
-use retrograph_identity::{Directory, Secret, reset_password};
-use retrograph_identity::{Reset, leave_credential, new_password};
+use retrograph_identity::{
+    Directory, Reset, Secret, leave_credential, new_password, reset_password,
+};
 use retrograph_members::{AskError, Credentials};
 use retrograph_server::MemberIdentity;
 
-use crate::args::UserAction;
-use crate::commands::cluster::ask_member;
 use crate::failure::{Failure, Kind, chain};
 use crate::owner::act_as_owner_of;
+use crate::remote::ask_member;
 use crate::session::open;
 use crate::terminal;
+
+/// `retrograph user …`
+#[derive(Debug, Subcommand)]
+pub enum UserAction {
+    /// Set a user's password anew, without the old one: for the owner of the data directory
+    #[command(
+        after_help = "The new password is made up and left in NAME.credential of the data directory, readable by its \
+        owner only, unless a file has one. Where nobody is left who can administer, the user can from then on. \
+        A single server has to be stopped. A member of a cluster has to run, and so does a majority.\n\n\
+        Example: retrograph user reset-password admin --data ./demo-data"
+    )]
+    ResetPassword {
+        /// The user
+        #[arg(default_value = "admin")]
+        name: String,
+        /// Take the password from the first line of a file; `-` is standard input
+        #[arg(long, value_name = "FILE")]
+        password_file: Option<PathBuf>,
+    },
+}
 
 /// Runs the action.
 pub fn run(data: &Path, action: &UserAction) -> Result<(), Failure> {

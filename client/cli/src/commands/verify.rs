@@ -1,7 +1,10 @@
 //! `retrograph verify`: receipts, promises, manifests and proofs of properties, checked without a server.
 
-use std::path::Path;
+mod store;
 
+use std::path::{Path, PathBuf};
+
+use clap::Args;
 use retrograph_engine::Output;
 use retrograph_graph::commit::CommitHeader;
 use retrograph_graph::ids::SystemTime;
@@ -15,18 +18,80 @@ use retrograph_verify::{
     read_property,
 };
 
-use super::verify_store::verify_store;
-use crate::args::VerifyArguments;
-use crate::evidence::{self, opening_of, read, tree, verifier_keys, worthless};
+use self::store::verify_store;
+use crate::evidence::{opening_of, read, tree, verifier_keys, worthless};
 use crate::failure::{Failure, Kind};
 use crate::manifest::Manifest;
 use crate::moment::format_instant;
-use crate::output::Printer;
+use crate::output::{Format, Printer};
 use crate::published::PublishedLedger;
-use crate::{answer, terminal};
+use crate::{answer, evidence, terminal};
 
 /// What was found to hold.
 type Facts = Vec<(&'static str, String)>;
+
+/// `retrograph verify`
+#[derive(Debug, Default, Args)]
+#[command(
+    after_help = "Example: retrograph verify r.cose --log-key signing.pub\n\n\
+    The key is signing.pub of the data directory that made the receipt; have it from somebody you trust. With --store \
+    the rows of the data directory are derived anew from its commits, while no server has it open."
+)]
+pub struct VerifyArguments {
+    /// The receipt, or its promise
+    #[arg(conflicts_with = "store")]
+    pub receipt: Option<PathBuf>,
+    /// The file with the public keys that are trusted, one a line
+    #[arg(long, value_name = "FILE")]
+    pub log_key: Option<PathBuf>,
+    /// The opening, which tells who asked what [default: beside the receipt, if it is there]
+    #[arg(long, value_name = "FILE")]
+    pub open: Option<PathBuf>,
+    /// A row of the answer, as `retrograph disclose` wrote it
+    #[arg(long, value_name = "FILE", conflicts_with = "store")]
+    pub row: Option<PathBuf>,
+    /// A table as `--output json` printed it, which has to be the whole answer; needs the opening
+    #[arg(long, value_name = "FILE", requires = "receipt")]
+    pub rows: Option<PathBuf>,
+    /// The promise that the receipt is to keep
+    #[arg(long, value_name = "FILE", requires = "receipt")]
+    pub promise: Option<PathBuf>,
+    /// Where the ledger is published, such as http://db1:7689/ledger/ID: it must still go on from the receipt or manifest
+    #[arg(long, value_name = "URL", conflicts_with = "store")]
+    pub ledger: Option<String>,
+    /// The certificate authorities of that address [default: those of the system]
+    #[arg(long, value_name = "FILE", requires = "ledger")]
+    pub ca: Option<PathBuf>,
+    /// Check the manifest of a job
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "head"])]
+    pub manifest: Option<PathBuf>,
+    /// With --manifest: the file that the export or query is to have written
+    #[arg(long, value_name = "FILE", requires = "manifest")]
+    pub file: Option<PathBuf>,
+    /// With --manifest: accept a job that has not ended, and check its steps so far
+    #[arg(long, requires = "manifest")]
+    pub unfinished: bool,
+    /// Check the proof of a property, as `retrograph disclose` wrote it
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "store", "manifest", "head"])]
+    pub property: Option<PathBuf>,
+    /// Check what the data directory holds
+    #[arg(long)]
+    pub store: bool,
+    /// A tree head from elsewhere: the ledger of the receipt must lead to it. With --store a tree head or a receipt, which
+    /// the ledger must still go on from
+    #[arg(long, value_name = "FILE")]
+    pub head: Option<PathBuf>,
+    /// The public keys of witnesses that must all have signed that tree head, one a line
+    #[arg(long, value_name = "FILE", requires = "head")]
+    pub witness_key: Option<PathBuf>,
+    /// With --store and --head: build the graph anew from its commits, in a temporary folder, and run the queries of its
+    /// receipts there
+    #[arg(long, requires_all = ["store", "head"])]
+    pub replay: bool,
+    /// How it is printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+}
 
 /// `retrograph verify`
 pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {

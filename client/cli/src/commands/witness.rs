@@ -2,17 +2,46 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
+use clap::Args;
 use retrograph_heads::{Refusal, SignedHead, Submission, WatchedLog, Witness};
 use retrograph_keys::{FileKeys, KeyName, KeyStore, Seal, VerifierKey, durable};
 
-use super::key::{notes_of, vouched};
-use crate::args::WitnessArguments;
 use crate::evidence::verifier_keys;
 use crate::failure::Failure;
-use crate::published::PublishedLedger;
+use crate::published::{PublishedLedger, notes_of, now, vouched};
 use crate::terminal;
+
+/// `retrograph witness`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph witness http://db1:7689/ledger/ID --log-key signing.pub --keep witness --every 10s\n\n\
+    The witness belongs on a machine that the operator of the server cannot change. It keeps the newest tree head with its \
+    signature in latest.head of a folder, and ends with an error once the ledger does not go on from there."
+)]
+pub struct WitnessArguments {
+    /// Where the ledger is published; the server lists its ledgers at /ledger/, and /ledger/system records them all
+    pub ledger: String,
+    /// The file with the public keys that sign it, one a line; keys for which these vouch are trusted, too
+    #[arg(long, value_name = "FILE", required_unless_present = "root")]
+    pub log_key: Option<PathBuf>,
+    /// The file with the public key of a root; the keys that it has certified are trusted
+    #[arg(long, value_name = "FILE")]
+    pub root: Option<PathBuf>,
+    /// The folder of the witness: its keys, and what it signed
+    #[arg(long, value_name = "DIR")]
+    pub keep: PathBuf,
+    /// The name of the witness, best a URL without its scheme
+    #[arg(long, default_value = "witness")]
+    pub name: KeyName,
+    /// Go on, and look again after such a time, such as 10s
+    #[arg(long, value_name = "TIME", value_parser = retrograph_config::parse_duration)]
+    pub every: Option<Duration>,
+    /// The certificate authorities of the address [default: those of the system]
+    #[arg(long, value_name = "FILE")]
+    pub ca: Option<PathBuf>,
+}
 
 /// `retrograph witness`
 pub fn witness(arguments: &WitnessArguments) -> Result<(), Failure> {
@@ -194,10 +223,4 @@ fn sign(
             path.display()
         )))
     })
-}
-
-/// Seconds since 1970.
-pub(super) fn now() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| since.as_secs())
 }

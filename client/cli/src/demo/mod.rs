@@ -17,12 +17,25 @@ mod tour;
 
 use std::path::Path;
 
+use clap::Args;
+
+use crate::failure::Failure;
+use crate::session::open_or_create;
+
 pub use case::Size;
 pub use load::load;
 
-use crate::args::DemoArguments;
-use crate::failure::Failure;
-use crate::session::open_or_create;
+/// `retrograph demo`
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph demo --data ./demo-data --size medium")]
+pub struct DemoArguments {
+    /// How large a case
+    #[arg(long, value_enum, default_value_t = Size::Small)]
+    pub size: Size,
+    /// After the tour, show every other capability on a temporary copy of the case
+    #[arg(long)]
+    pub all: bool,
+}
 
 /// Loads the case unless it is there, then takes the tour. The data stays.
 pub fn run(data: &Path, arguments: &DemoArguments) -> Result<(), Failure> {

@@ -4,16 +4,17 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use retrograph_graph::ids::SystemTime;
-
-use super::tour::show;
 use retrograph_server::Wanted;
 
-use crate::args::{ReplayArguments, ServerArguments, VerifyArguments};
-use crate::commands::{receipt, verify};
+use super::tour::show;
+use crate::commands::replay::ReplayArguments;
+use crate::commands::verify::VerifyArguments;
+use crate::commands::{replay, verify};
 use crate::conversation::{Conversation, Origin};
 use crate::evidence;
 use crate::failure::Failure;
 use crate::moment::Moment;
+use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
 use crate::past::Point;
 use crate::session::Session;
@@ -79,6 +80,6 @@ pub fn prove(session: &mut Session, number: usize, data: &Path) -> Result<(), Fa
         output: Format::Table,
         server: ServerArguments::default(),
     };
-    receipt::replay_in(session, &again)?;
+    replay::replay_in(session, &again)?;
     show(b"\n")
 }

@@ -12,11 +12,12 @@ use retrograph_server::Database;
 
 use super::privacy::copy_of_people;
 use super::tour::{show, write_statement};
-use crate::args::{PeerArguments, PsiRunArguments};
 use crate::evidence::write_file;
 use crate::failure::{Failure, chain};
+use crate::options::PeerArguments;
 use crate::policy::Sandbox;
 use crate::psi;
+use crate::psi::PsiRunArguments;
 use crate::remote::Place;
 
 const OFFER: &str = "CALL flag.set('main', 'psi', true, 'joint case');\n\

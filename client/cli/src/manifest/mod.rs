@@ -19,9 +19,11 @@ mod lineage;
 mod prov;
 mod step;
 
-use std::io::{self, Read};
+use std::io;
+use std::io::{Read, Write as _};
 use std::sync::Arc;
 
+use clap::ValueEnum;
 use retrograph_heads::SignedHead;
 use retrograph_ingest::json::hexadecimal;
 use retrograph_keys::VerifierKey;
@@ -30,8 +32,9 @@ use retrograph_server::JobStep;
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 
+use self::step::{Did, Step};
 use crate::failure::Failure;
-use step::{Did, Step};
+use crate::terminal;
 
 pub use lineage::events;
 pub use prov::document;
@@ -355,4 +358,32 @@ fn proven_step(head: &Arc<SignedHead>, line: &Json) -> Result<Step, String> {
     verify_inclusion(&leaf_hash(&entry), leaf, tree.size(), tree.root(), &proof)
         .map_err(|error| error.to_string())?;
     Step::new(Arc::clone(head), leaf, entry, proof)
+}
+
+/// Prints a manifest in a form.
+pub fn print(manifest: &Manifest, form: ManifestForm) -> Result<(), Failure> {
+    let lines = match form {
+        ManifestForm::Lines => manifest.lines(),
+        ManifestForm::Rollup => manifest.rolled_up().lines(),
+        ManifestForm::Prov => vec![document(manifest)],
+        ManifestForm::Openlineage => events(manifest),
+    };
+    let mut out = terminal::results();
+    for line in lines {
+        writeln!(out, "{line}")?;
+    }
+    Ok(())
+}
+
+/// How a manifest is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ManifestForm {
+    /// A line of JSON for each step, with its proof
+    Lines,
+    /// The first and the last of these lines, which says what all steps did
+    Rollup,
+    /// W3C PROV-JSON
+    Prov,
+    /// Events of OpenLineage, one a line
+    Openlineage,
 }

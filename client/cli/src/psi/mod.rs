@@ -10,7 +10,9 @@ mod key;
 mod own_graph;
 
 use std::io::Write;
+use std::path::PathBuf;
 
+use clap::{ArgGroup, Args};
 use retrograph_engine::Output;
 use retrograph_graph::value::Value;
 use retrograph_psi::{Asker, CHUNK_POINTS, Match, Mode, PsiError, Question, Rule, Selector};
@@ -18,15 +20,59 @@ use retrograph_psi::{Asker, CHUNK_POINTS, Match, Mode, PsiError, Question, Rule,
 use self::elements::Elements;
 use self::exchange::{Exchange, Outcome};
 use self::journal::{Begun, Journal};
-pub use self::key::OwnKey;
 use self::own_graph::OwnGraph;
-use crate::args::PsiRunArguments;
 use crate::evidence::verifier_keys;
 use crate::failure::{Failure, Kind};
-use crate::output::Printer;
+use crate::options::{EncodingArguments, MomentArguments, PeerArguments, ServerArguments};
+use crate::output::{Format, Printer};
 use crate::progress::Progress;
 use crate::remote::{Connection, Place, Server};
 use crate::terminal;
+
+pub use self::key::OwnKey;
+
+pub const RUNS_DEFAULT: &str = "psi-runs";
+
+/// `retrograph psi run`
+#[derive(Debug, Default, Args)]
+#[command(group(ArgGroup::new("source").required(true).args(["set", "file"])))]
+pub struct PsiRunArguments {
+    /// The graph of --set [default: the only one]
+    #[arg(conflicts_with = "file")]
+    pub graph: Option<String>,
+    /// A query whose first column is your set
+    #[arg(long, value_name = "QUERY")]
+    pub set: Option<String>,
+    /// A file with one element of your set on each line
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["as_of", "as_of_version", "server"])]
+    pub file: Option<PathBuf>,
+    #[command(flatten)]
+    pub text: EncodingArguments,
+    /// Read the file as CSV with a header, and take this column
+    #[arg(long, value_name = "NAME", requires = "file", conflicts_with = "set")]
+    pub column: Option<String>,
+    /// The partner's offer [default: the only one]
+    #[arg(long, value_name = "NAME")]
+    pub offer: Option<String>,
+    /// Learn only how many elements match
+    #[arg(long)]
+    pub count: bool,
+    #[command(flatten)]
+    pub peer: PeerArguments,
+    /// The name of the run's files; an interrupted run with this name is resumed [default: the id of the run]
+    #[arg(long, value_name = "NAME")]
+    pub job: Option<String>,
+    /// The folder for receipts and for the state of unfinished runs
+    #[arg(long, value_name = "DIR", default_value = RUNS_DEFAULT)]
+    pub runs: PathBuf,
+    /// How the result is printed
+    #[arg(long, value_enum, default_value_t)]
+    pub output: Format,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 impl From<PsiError> for Failure {
     fn from(error: PsiError) -> Self {

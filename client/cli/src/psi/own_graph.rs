@@ -1,19 +1,21 @@
 //! A set from the asker's own graph, and the record of the run at the asker's own server.
 
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_psi::{Question, Statement as _};
 
+use super::PsiRunArguments;
 use super::elements::Elements;
 use super::exchange::Outcome;
-use crate::args::{PsiRunArguments, QueryArguments};
-use crate::commands::query;
 use crate::conversation::{Conversation, Origin, choose};
 use crate::failure::{Failure, Kind};
 use crate::moment::Moment;
 use crate::output::{Format, Printer};
+use crate::query;
+use crate::query::QueryArguments;
 use crate::remote::{Place, Remote};
 
 /// The purpose that policies and receipts see.

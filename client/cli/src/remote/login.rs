@@ -15,8 +15,8 @@ use retrograph_client::{Client, ClientBuilder};
 use retrograph_daemon::address_file;
 use retrograph_identity::{Credentials, read_credential};
 
-use crate::args::{PeerArguments, ServerArguments};
 use crate::failure::{Failure, Kind, chain};
+use crate::options::{PeerArguments, ServerArguments};
 use crate::terminal;
 
 /// The environment variable that names the server.

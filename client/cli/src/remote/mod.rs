@@ -8,25 +8,28 @@ mod values;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-pub use failures::failure;
-pub use login::{Place, Server};
-use retrograph_client::RetryPolicy;
-use retrograph_client::{Client, Error, Graph, Query, Rows, Statement, Timestamp, Transaction};
-use retrograph_engine::CancelToken;
-use retrograph_engine::Parameters;
+use retrograph_client::{
+    Client, Error, Graph, Query, RetryPolicy, Rows, Statement, Timestamp, Transaction,
+};
+use retrograph_engine::{CancelToken, Parameters};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use retrograph_members::{AskError, Credentials, ask_once};
 use retrograph_server::Wanted;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
-pub use values::{sent, shown};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Ran, parameter};
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
 use crate::moment::Moment;
+use crate::options::ServerArguments;
 use crate::output::Printer;
+
+pub use failures::failure;
+pub use login::{Place, Server};
+pub use values::{sent, shown};
 
 /// A connection to a server, for code that waits.
 pub struct Connection {
@@ -484,4 +487,34 @@ impl Drop for Remote {
             let _ = self.connection.wait(transaction.rollback());
         }
     }
+}
+
+/// Tells where a server is.
+pub type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
+
+pub fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
+    match locate(arguments) {
+        Place::Here(_) => Err(Failure::of(
+            Kind::Usage,
+            "this command needs a running server whose users log in; start one, or name it with --server",
+        )),
+        Place::There(server) => Ok(server),
+    }
+}
+
+/// Asks a member with the keys of its cluster.
+pub fn ask_member(
+    credentials: &Credentials,
+    member: &str,
+    topic: &str,
+    question: Vec<u8>,
+) -> Result<Vec<u8>, AskError> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let runtime = runtime
+        .map_err(|error| AskError::Unreachable(format!("cannot start a thread: {error}")))?;
+    runtime
+        .block_on(ask_once(credentials, member, topic, question.into()))
+        .map(Vec::from)
 }

@@ -10,8 +10,8 @@ mod script;
 use std::io::{BufRead, IsTerminal};
 use std::path::{Path, PathBuf};
 
-use command::{Command, TransactionStep};
-use completion::{Assistant, Vocabulary};
+use clap::Args;
+use clap::builder::TypedValueParser;
 use retrograph_cypher::{Concealed, split_statements};
 use retrograph_daemon::{actor, read_csv_from};
 use retrograph_engine::Output;
@@ -19,17 +19,20 @@ use retrograph_graph::value::Value;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
 use rustyline::{Config, Editor};
-pub use script::has_commands;
 
-use crate::args::ShellArguments;
-use crate::commands::query::{print, read_script};
+use self::command::{Command, TransactionStep};
+use self::completion::{Assistant, Vocabulary};
 use crate::conversation::{Conversation, Origin, choose};
 use crate::failure::Failure;
 use crate::moment::Moment;
+use crate::options::{MomentArguments, ServerArguments};
 use crate::output::{Format, Printer};
+use crate::query::{print, read_script};
 use crate::remote::{Place, Remote};
 use crate::session::{Session, open};
 use crate::terminal;
+
+pub use script::has_commands;
 
 /// Where the lines typed are kept, unless this variable says where.
 const HISTORY_VARIABLE: &str = "RETROGRAPH_HISTORY";
@@ -37,6 +40,35 @@ const HISTORY_FILE: &str = ".retrograph_history";
 
 /// How deeply files of `:source` may be nested.
 const DEPTH_MAX: usize = 16;
+
+/// `retrograph shell`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Statements end with `;`, commands begin with `:` (try :help). When standard \
+    input is no terminal, its statements are run up to the first error.\n\n\
+    Example: echo 'MATCH (p:Person) RETURN count(p);' | retrograph shell harbor"
+)]
+pub struct ShellArguments {
+    /// The graph; not needed if there is just one
+    pub graph: Option<String>,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    /// The folder whose files LOAD CSV may read, as file:///name.csv
+    #[arg(long, value_name = "DIR")]
+    pub import_dir: Option<PathBuf>,
+    /// How results are printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
+    #[arg(long)]
+    pub spreadsheet: bool,
+    /// Who runs the queries, as recorded with commits [default: the user of the system; at a server, who
+    /// logged in]
+    #[arg(long, value_name = "NAME")]
+    pub actor: Option<String>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Runs the shell until its input ends.
 pub fn run(place: &Place, arguments: ShellArguments) -> Result<(), Failure> {
@@ -281,7 +313,7 @@ impl Shell {
             Command::Use(name) => self.use_graph(&name)?,
             Command::Graphs => {
                 let mut out = terminal::results();
-                crate::commands::graph::print(&self.session.graphs()?, self.format, &mut out)?;
+                crate::conversation::print_graphs(&self.session.graphs()?, self.format, &mut out)?;
             }
             Command::Timing(is_on) => self.has_timing = is_on,
             Command::Output(format) => self.format = format,

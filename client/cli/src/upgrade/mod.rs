@@ -5,8 +5,9 @@
 mod earlier;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::{Args, Subcommand};
 use retrograph_config::Loaded;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
@@ -15,9 +16,9 @@ use retrograph_graph::value::Value;
 use retrograph_server::{Database, DatabaseError, FormatChange, ReplayError, Verdict};
 
 use self::earlier::Release;
-use crate::args::PlanArguments;
 use crate::conversation::Conversation as _;
 use crate::failure::{Failure, Kind, chain};
+use crate::options::ServerArguments;
 use crate::output::{Format, print_table};
 use crate::progress::Progress;
 use crate::remote::{Place, Remote};
@@ -27,6 +28,36 @@ use crate::terminal;
 
 /// The width of a finding in a table.
 const LINE_MAX: usize = 90;
+
+/// `retrograph upgrade …`
+#[derive(Debug, Subcommand)]
+pub enum UpgradeAction {
+    /// Report changed settings, formats, interfaces and receipts, and the order of members. Nothing is changed
+    #[command(
+        after_help = "Run it with the new program. The exit code is 1 if something blocks the upgrade.\n\n\
+        Example: new/retrograph upgrade plan --config retrograph.toml --backup backup/"
+    )]
+    Plan(PlanArguments),
+}
+
+/// `retrograph upgrade plan`
+#[derive(Debug, Args)]
+pub struct PlanArguments {
+    /// The configuration of the server [default: $RETROGRAPH_CONFIG, else none]
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+    /// A backup directory to read in place of the data directory, which a running server holds
+    #[arg(long, value_name = "DIR")]
+    pub backup: Option<PathBuf>,
+    /// How many receipts of each graph are replayed at most
+    #[arg(long, value_name = "COUNT", default_value_t = 10_000)]
+    pub sample: u64,
+    /// How the findings are printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// How much a finding matters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,22 +1,23 @@
 //! `retrograph adapter test`: the checks that an adapter must pass, in temporary data directories.
 
-use std::io::{self, BufRead, BufReader};
+use std::io;
+use std::io::{BufRead, BufReader};
 use std::num::NonZeroU64;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use clap::Args;
+use retrograph_adapters::Target;
 use retrograph_adapters::report::{Check, Verdict, badge, junit};
-use retrograph_adapters::{
-    Adapter, AdapterError, Expectation, Licence, Observer, Options, Tally, Target,
-};
+use retrograph_adapters::{Adapter, AdapterError, Expectation, Licence, Observer, Options, Tally};
 use retrograph_engine::Output;
 use retrograph_graph::value::{Map, Value};
 use retrograph_ingest::Reject;
 
 use super::target::GraphTarget;
-use crate::args::ContractArguments;
 use crate::failure::Failure;
+use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
 use crate::remote::Place;
 use crate::{evidence, terminal};
@@ -40,6 +41,30 @@ const CONTENT: [&str; 4] = [
     "FOR VALID_TIME ALL MATCH (a)-[r]->(b) WITH a, r, b, valid_from() AS from, valid_to() AS to WHERE from < $began \
      RETURN properties(a) AS start, type(r) AS type, properties(r) AS properties, properties(b) AS end, from, CASE WHEN to < $began THEN to END AS to",
 ];
+
+/// `retrograph adapter test`
+#[derive(Debug, Args)]
+pub struct ContractArguments {
+    /// The folder of the adapter
+    pub folder: PathBuf,
+    /// The input [default: the adapter's fixtures]
+    #[arg(long, value_name = "INPUT")]
+    pub from: Option<PathBuf>,
+    /// The operator's list of SPDX licences [default: open licences that ask for attribution at most]
+    #[arg(long, value_name = "FILE")]
+    pub licences: Option<PathBuf>,
+    /// Write the results as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Write badges to this folder, with the receipt of the results
+    #[arg(long, value_name = "FOLDER", requires = "graph")]
+    pub badges: Option<PathBuf>,
+    /// The graph in which the results are recorded for --badges; made if there is none of that name
+    #[arg(long, value_name = "GRAPH", requires = "badges")]
+    pub graph: Option<String>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Checks the adapter in a folder, on an input or else on its fixtures.
 pub fn checks_of(

@@ -3,25 +3,74 @@
 pub mod contract;
 mod target;
 
-use std::io::{self, BufReader};
-use std::path::Path;
+use std::io;
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use clap::Subcommand;
 use retrograph_adapters::{
     Adapter, AdapterError, Observer, Options, Sample, SingerOptions, Tally, Tap, scaffold,
 };
 use retrograph_ingest::Reject;
 
+use self::contract::ContractArguments;
 use self::target::GraphTarget;
-use super::import::Rejects;
-use crate::args::{AdapterAction, FeedArguments, ServerArguments, SingerArguments};
 use crate::failure::{Failure, Kind};
 use crate::interrupt::interruptible;
+use crate::options::FeedArguments;
+use crate::options::{EncodingArguments, ServerArguments, SingerArguments};
 use crate::progress::Progress;
+use crate::rejects::Rejects;
 use crate::remote::Place;
 use crate::terminal;
+
+/// `retrograph adapter …`
+#[derive(Debug, Subcommand)]
+pub enum AdapterAction {
+    /// Make the folder of an adapter, with a key and a mapping that are guessed from a sample
+    #[command(
+        after_help = "Example: retrograph adapter init suppliers --from suppliers.jsonl --label Supplier"
+    )]
+    Init {
+        /// The folder
+        folder: PathBuf,
+        /// Some records: JSON, CSV, Parquet or xlsx
+        #[arg(long, value_name = "SAMPLE")]
+        from: PathBuf,
+        /// The label of their nodes [default: from the name of the sample]
+        #[arg(long, value_name = "LABEL")]
+        label: Option<String>,
+        /// The fields that identify a record [default: a field that is named like an identifier]
+        #[arg(long, value_name = "FIELD,FIELD…", value_delimiter = ',')]
+        key: Vec<String>,
+        #[command(flatten)]
+        text: EncodingArguments,
+    },
+    /// Write what has changed in an input to a graph; the same command resumes a run that was stopped
+    #[command(
+        after_help = "Example: retrograph adapter run suppliers --from tonight/ --graph shop"
+    )]
+    Run {
+        /// The folder of the adapter
+        folder: PathBuf,
+        /// The folder of the input, or the file of the only stream [default: the adapter's fixtures]
+        #[arg(long, value_name = "INPUT")]
+        from: Option<PathBuf>,
+        #[command(flatten)]
+        text: EncodingArguments,
+        /// Print a line after so many commits, and wait to be killed; `adapter test` does that
+        #[arg(long, value_name = "COMMITS", hide = true)]
+        halt_after: Option<u64>,
+        #[command(flatten)]
+        feed: FeedArguments,
+    },
+    /// Check an adapter against the contract, with its fixtures and in temporary graphs
+    #[command(after_help = "Example: retrograph adapter test suppliers --junit report.xml")]
+    Test(ContractArguments),
+}
 
 pub fn run(
     reachable: &dyn Fn(&ServerArguments) -> Place,

@@ -20,7 +20,7 @@ impl GraphTarget {
         let mut session: Box<dyn Conversation> = match place {
             Place::Here(data) => {
                 let database = open_or_create(data)?;
-                crate::commands::import::graph(&database, graph)?;
+                crate::session::graph(&database, graph)?;
                 Box::new(Session::new(database, actor(named_actor.as_deref())))
             }
             Place::There(server) => {

@@ -3,6 +3,7 @@
 //! Making a backup and restoring one graph need the database, so a server does them if there is one. Everything else needs only
 //! the repository.
 
+pub mod arguments;
 mod repository;
 mod watch;
 
@@ -12,21 +13,20 @@ use retrograph_backup::{Backups, RepositoryKey};
 use retrograph_engine::AsOf;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
-use retrograph_server::MemberIdentity;
-use retrograph_server::{BackupRequest, Repositories, RestoreRequest};
+use retrograph_server::Repositories;
+use retrograph_server::{BackupRequest, MemberIdentity, RestoreRequest};
 
+use self::arguments::{BackupAction, RepositoryArguments, RestoreArguments};
 use self::repository::options;
-use crate::args::{
-    BackupAction, Location, QueryArguments, RepositoryArguments, RestoreArguments, ServerArguments,
-};
-use crate::commands::query;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::format_instant;
+use crate::options::{Location, ServerArguments};
 use crate::output::{Format, Printer};
 use crate::past::literal;
+use crate::query::QueryArguments;
 use crate::remote::{Connection, Place};
 use crate::session::{open, open_to_look};
-use crate::terminal;
+use crate::{query, terminal};
 
 /// Runs the action. `place` finds the database.
 pub fn run(

@@ -10,8 +10,8 @@ use retrograph_engine::functions::instant_utc;
 use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
 
+use super::arguments::{RepositoryArguments, RestoreArguments};
 use super::{integer, print, watch};
-use crate::args::{RepositoryArguments, RestoreArguments};
 use crate::failure::{Failure, Kind, chain};
 use crate::output::Format;
 use crate::{owner, settings, terminal};

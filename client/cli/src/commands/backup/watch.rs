@@ -9,11 +9,12 @@ use indicatif::HumanBytes;
 use retrograph_backup::{BackupError, Backups, Job};
 use retrograph_client::{Error, Query, Row};
 use retrograph_engine::CancelToken;
-use retrograph_server::{Repositories, RepositoryError};
+use retrograph_server::Repositories;
+use retrograph_server::RepositoryError;
 
-use crate::args::Location;
 use crate::failure::{Failure, chain};
 use crate::interrupt::interruptible;
+use crate::options::Location;
 use crate::progress::Progress;
 use crate::remote::Connection;
 use crate::terminal;

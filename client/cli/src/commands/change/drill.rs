@@ -7,21 +7,86 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use retrograph_drill::{DrillError, Options, Phase, Request, SHIPPED_RULES};
+use clap::{Args, value_parser};
+use retrograph_config::parse_duration;
+use retrograph_drill::{DrillError, Fault, Options, Phase, Request, SHIPPED_RULES};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Directory, Existing, Secret, UserChanges, new_password};
 
-use crate::args::{DrillArguments, Location};
 use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind, chain};
 use crate::interrupt::interruptible;
-use crate::output::print_table;
+use crate::options::{Location, location};
+use crate::output::{Format, print_table};
 use crate::remote::sent;
 use crate::{scratch, terminal};
 
 /// The administrator that the copy gets.
 const ADMIN: &str = "drill-admin";
+
+/// `retrograph drill`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "The faults are leader, follower, majority, pause, jitter, spike, skew and quota. They reach only the drill's own \
+    processes, which work on a copy in a temporary folder.\n\nExample: retrograph drill --from backup/ --faults leader,spike --report drill.html"
+)]
+pub struct DrillArguments {
+    /// A backup directory, or the URL of a repository
+    #[arg(long, value_name = "BACKUP", value_parser = location())]
+    pub from: Location,
+    /// The key of an encrypted repository
+    #[arg(long, value_name = "FILE")]
+    pub key: Option<PathBuf>,
+    /// The faults in their order, or `none` [default: all, in an order that the seed decides]
+    #[arg(long, value_name = "NAME,…", value_parser = parse_faults)]
+    pub faults: Option<Faults>,
+    /// How many recorded reads are sent in a second
+    #[arg(long, value_name = "COUNT", default_value_t = 20, value_parser = value_parser!(u32).range(1..=100_000))]
+    pub rate: u32,
+    /// Further rates to hold before the faults, such as 50,100,200
+    #[arg(long, value_name = "COUNT,…", value_delimiter = ',', value_parser = value_parser!(u32).range(1..=100_000))]
+    pub steps: Vec<u32>,
+    /// How long each fault and each step lasts
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub hold: Duration,
+    /// Decides all random choices [default: a new one, which is printed]
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// How many receipts of each graph are taken at most
+    #[arg(long, value_name = "COUNT", default_value_t = 500)]
+    pub sample: u64,
+    /// The region of the members, for graphs with a residency rule
+    #[arg(long, value_name = "NAME")]
+    pub region: Option<String>,
+    /// The program that judges the alerts [default: prometheus, if it is installed]
+    #[arg(long, value_name = "PROGRAM")]
+    pub prometheus: Option<PathBuf>,
+    /// Your alert rules [default: those that come with Retrograph]
+    #[arg(long, value_name = "FILE")]
+    pub rules: Option<PathBuf>,
+    /// By what factor the durations in the rules are shortened
+    #[arg(long, value_name = "FACTOR", default_value_t = 30, value_parser = value_parser!(u32).range(1..=3_600))]
+    pub speedup: u32,
+    /// Write the report with its plots to this HTML file
+    #[arg(long, value_name = "FILE")]
+    pub report: Option<PathBuf>,
+    /// The address of the runbook, to which the report links
+    #[arg(long, value_name = "URL", default_value = "docs/operations/runbook.md")]
+    pub runbook: String,
+    /// How the results are printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+}
+
+/// The faults that `--faults` lists.
+#[derive(Clone, Debug)]
+pub struct Faults(pub Vec<Fault>);
+
+fn parse_faults(text: &str) -> Result<Faults, String> {
+    let names = text.split(',').map(str::trim).filter(|_| text != "none");
+    names.map(str::parse).collect::<Result<_, _>>().map(Faults)
+}
 
 /// Runs a drill. It fails if a commit is lost or the cluster does not come back.
 pub fn run(arguments: &DrillArguments) -> Result<(), Failure> {

@@ -1,18 +1,132 @@
 //! `retrograph release`: calls the procedures `release.*`, and prints what they say.
 
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use retrograph_config::parse_duration;
 use retrograph_graph::value::Value;
 use serde_json::json;
 
-use crate::args::{QueryArguments, ReleaseAction, ScorecardArguments, ServerArguments, StepTarget};
-use crate::commands::query;
 use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind};
+use crate::options::{ListingArguments, ServerArguments, parse_percent};
 use crate::output::print_table;
+use crate::query::QueryArguments;
 use crate::remote::Place;
-use crate::terminal;
+use crate::{query, terminal};
 
 /// The columns that a step prints.
 const STEP: [&str; 5] = ["release", "state", "way", "version", "remark"];
+
+const WAYS: [&str; 2] = ["alias", "in-place"];
+
+/// `retrograph release …`
+#[derive(Debug, Subcommand)]
+pub enum ReleaseAction {
+    /// Fork a graph, and rehearse a change on the fork
+    #[command(after_help = "Example: retrograph release start harbor --apply v2.cypher --flag v2")]
+    Start {
+        #[command(flatten)]
+        target: StepTarget,
+        /// The change: statements about the graph's data, schema, grants, policies and views
+        #[arg(long, value_name = "FILE")]
+        apply: PathBuf,
+        /// A flag of the graph's tenant that is switched on with the promotion, and off with the rollback
+        #[arg(long, value_name = "NAME")]
+        flag: Option<String>,
+    },
+    /// Send recorded requests to the graph with and without the change, and print the scorecard
+    #[command(
+        after_help = "The exit code is 0 for pass, 1 for fail and 5 for inconclusive.\n\nExample: retrograph release check harbor --since 1h --differences 5%"
+    )]
+    Check(ScorecardArguments),
+    /// Give clients the change, by switching the graph's alias or in place
+    #[command(after_help = "Example: retrograph release promote harbor --receipt promoted.cose")]
+    Promote {
+        #[command(flatten)]
+        target: StepTarget,
+        /// Use only this way [default: alias if that loses nothing, else in-place]
+        #[arg(long, value_parser = WAYS)]
+        way: Option<String>,
+        /// Promote although the release has not passed its check
+        #[arg(long)]
+        force: bool,
+        /// Why force is used, for the record
+        #[arg(
+            long,
+            value_name = "TEXT",
+            requires = "force",
+            default_value = "no reason was given",
+            hide_default_value = true
+        )]
+        reason: String,
+    },
+    /// Take a promoted change back, unless that would lose a commit
+    #[command(after_help = "Example: retrograph release rollback harbor")]
+    Rollback {
+        #[command(flatten)]
+        target: StepTarget,
+        /// How [default: the way in which it was promoted]
+        #[arg(long, value_parser = WAYS)]
+        way: Option<String>,
+    },
+    /// End a release that is not promoted, and drop its forks
+    #[command(after_help = "Example: retrograph release remove harbor")]
+    Remove(StepTarget),
+    /// List the releases, the latest first
+    #[command(after_help = "Example: retrograph release list --output json")]
+    List(ListingArguments),
+}
+
+/// What every step of a release takes.
+#[derive(Debug, Args)]
+pub struct StepTarget {
+    /// The graph, or the alias by which clients reach it
+    pub graph: String,
+    /// Write the receipt of the step to this file
+    #[arg(long, value_name = "FILE")]
+    pub receipt: Option<PathBuf>,
+    #[command(flatten)]
+    pub listing: ListingArguments,
+}
+
+/// `retrograph release check`
+#[derive(Debug, Args)]
+pub struct ScorecardArguments {
+    #[command(flatten)]
+    pub target: StepTarget,
+    /// How far back requests are taken [default: 24h]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub since: Option<Duration>,
+    /// How many of them are sent at most [default: 2000]
+    #[arg(long, value_name = "COUNT")]
+    pub sample: Option<u32>,
+    /// How long one of them may run [default: 30s]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub timeout: Option<Duration>,
+    /// The fewest requests on which the release can pass [default: 100]
+    #[arg(long, value_name = "COUNT")]
+    pub minimum: Option<u32>,
+    /// How many answers may differ [default: 0%]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    pub differences: Option<f64>,
+    /// How many requests may be denied [default: 0%]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    pub denials: Option<f64>,
+    /// How many requests must succeed; the rest is the error budget [default: 99.9%]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    pub objective: Option<f64>,
+    /// By what factor the scanned rows may grow [default: 2]
+    #[arg(long, value_name = "FACTOR")]
+    pub scans: Option<f64>,
+    /// By what factor the median time may grow [default: 1.2]
+    #[arg(long, value_name = "FACTOR")]
+    pub slowdown: Option<f64>,
+    /// Write the microseconds of each request on both forks, and the p-value, to this JSON file
+    #[arg(long, value_name = "FILE")]
+    pub times: Option<PathBuf>,
+}
 
 /// Runs the action; `locate` tells where the graphs are.
 pub fn run(

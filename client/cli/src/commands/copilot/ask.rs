@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use clap::Args;
 use retrograph_engine::Output;
 use retrograph_graph::value::{Map, Value};
 
-use crate::args::{AskArguments, QueryArguments};
-use crate::commands::query;
 use crate::failure::Failure;
+use crate::options::{MomentArguments, ServerArguments};
 use crate::output::{Format, Printer};
+use crate::query::QueryArguments;
 use crate::remote::Place;
-use crate::terminal;
+use crate::{query, terminal};
 
 const COLUMNS: [&str; 12] = [
     "answerable",
@@ -26,6 +27,23 @@ const COLUMNS: [&str; 12] = [
     "receipt",
     "known",
 ];
+
+/// `retrograph ask`
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph ask films 'who directed the enemy below'")]
+pub struct AskArguments {
+    /// The graph
+    pub graph: String,
+    /// The question, of a kind that `copilot.define` has declared
+    pub question: String,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    /// How it is printed; json prints the whole reply as one object
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Prints the answer, or what is known of the things named. The query and the reason go to standard error.
 pub fn run(place: &Place, arguments: &AskArguments) -> Result<(), Failure> {

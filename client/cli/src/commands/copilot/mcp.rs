@@ -1,29 +1,60 @@
 //! `retrograph mcp`: gives the tools a data directory or a server.
 
 use std::fs::OpenOptions;
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 use std::net::{SocketAddr, TcpListener};
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
+use clap::Args;
 use retrograph_engine::CancelToken;
 use retrograph_graph::ids::Version;
 use retrograph_ingest::json;
 use retrograph_mcp::{Backend, Limits, Statement, Table, Tools};
 use retrograph_server::Wanted;
 
-use crate::args::{McpArguments, QueryArguments};
-use crate::commands::query::{self, Opener};
 use crate::conversation::Origin;
 use crate::evidence::read_text;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::{Moment, parse_instant};
+use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
+use crate::query::{Opener, QueryArguments};
 use crate::remote::Place;
-use crate::terminal;
+use crate::{query, terminal};
 
 const TOKEN_BYTES_MIN: usize = 16;
+
+/// `retrograph mcp`
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph mcp harbor --credential ana.credential")]
+pub struct McpArguments {
+    /// The graph
+    pub graph: String,
+    /// Also offer a tool that runs any statement that the user may run
+    #[arg(long)]
+    pub write: bool,
+    /// The most rows of a result
+    #[arg(long, value_name = "COUNT", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+    pub rows: u32,
+    /// The most bytes of these rows
+    #[arg(long, value_name = "COUNT", default_value_t = 65_536, value_parser = clap::value_parser!(u32).range(256..))]
+    pub bytes: u32,
+    /// Stop a statement after a time such as 500ms, 10s or 2m
+    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = retrograph_config::parse_duration)]
+    pub timeout: Duration,
+    /// Serve streamable HTTP on a loopback address such as 127.0.0.1:8765, in place of standard input and output
+    #[arg(long, value_name = "ADDRESS", requires = "token_file")]
+    pub http: Option<SocketAddr>,
+    /// The file with the bearer token that HTTP clients must send. It is created if it is missing
+    #[arg(long, value_name = "FILE", requires = "http")]
+    pub token_file: Option<PathBuf>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Serves until the client leaves, or the process is ended.
 pub fn run(place: &Place, arguments: &McpArguments) -> Result<(), Failure> {

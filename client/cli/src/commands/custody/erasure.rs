@@ -1,18 +1,78 @@
 //! `retrograph erase` and `retrograph erasure`
 
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::{Args, Subcommand};
 use retrograph_custody::RECORD_TITLE;
 use retrograph_graph::value::Value;
 use retrograph_keys::SignedNote;
 
 use super::files::NewFile;
 use super::{Locate, System, list, optional};
-use crate::args::{EraseArguments, ErasureAction};
 use crate::evidence::{read_text, verifier_keys, worthless};
 use crate::failure::Failure;
+use crate::options::ListingArguments;
+use crate::parameters::{Pair, parse_pair};
 use crate::terminal;
+
+/// `retrograph erase`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph erase harbor --subject 'MATCH (p:Person {id: 7}) RETURN p' --record erasure.txt"
+)]
+pub struct EraseArguments {
+    /// The graph
+    pub graph: String,
+    /// A query that returns the nodes and relationships whose personal properties are erased
+    #[arg(long, value_name = "CYPHER")]
+    pub subject: String,
+    /// A parameter of the query: JSON where the value is JSON, else a string. Can be given many times
+    #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parse_pair)]
+    pub parameters: Vec<Pair>,
+    /// Why, such as the number of a request. It is kept for ever, so it must not hold personal data
+    #[arg(long, value_name = "TEXT")]
+    pub reason: Option<String>,
+    /// Refuse if the query finds more elements [default: 20]
+    #[arg(long, value_name = "NUMBER")]
+    pub at_most: Option<u32>,
+    /// Also erase the query texts of all receipts of the graph so far
+    #[arg(long)]
+    pub texts: bool,
+    /// Show what would be erased, and change nothing
+    #[arg(long, conflicts_with = "record")]
+    pub dry_run: bool,
+    /// Write the signed record to this file
+    #[arg(long, value_name = "FILE")]
+    pub record: Option<PathBuf>,
+    #[command(flatten)]
+    pub listing: ListingArguments,
+}
+
+/// `retrograph erasure …`
+#[derive(Debug, Subcommand)]
+pub enum ErasureAction {
+    /// List the erasures, and what each still waits for
+    #[command(after_help = "Example: retrograph erasure list")]
+    List(ListingArguments),
+    /// Print the signed record of an erasure as it stands
+    #[command(after_help = "Example: retrograph erasure record 3f9a1c07b2e4 > erasure.txt")]
+    Record {
+        /// The id of the erasure
+        id: String,
+        #[command(flatten)]
+        server: super::ServerArguments,
+    },
+    /// Check the signature of a record without a server, and print its content as JSON
+    #[command(after_help = "Example: retrograph erasure verify erasure.txt --log-key signing.pub")]
+    Verify {
+        /// The record
+        record: PathBuf,
+        /// The file with the public keys that are trusted, one a line
+        #[arg(long, value_name = "FILE")]
+        log_key: PathBuf,
+    },
+}
 
 /// `retrograph erase`
 pub fn erase(locate: Locate<'_>, arguments: &EraseArguments) -> Result<(), Failure> {

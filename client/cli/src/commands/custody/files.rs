@@ -1,15 +1,26 @@
 //! The files of keys, envelopes and secrets.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs;
+use std::fs::{File, OpenOptions};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use retrograph_escrow::{Envelope, EscrowError, PrivateKey, PublicKey};
 use zeroize::Zeroizing;
 
-use crate::args::OpenArguments;
 use crate::evidence::{read, read_text};
 use crate::failure::{Failure, Kind};
+
+/// An envelope with the keys that open it.
+#[derive(Debug, Args)]
+pub struct OpenArguments {
+    /// The envelope
+    pub envelope: PathBuf,
+    /// The private key of a custodian. Give it twice
+    #[arg(long = "key", value_name = "FILE", required = true)]
+    pub keys: Vec<PathBuf>,
+}
 
 fn unusable(path: &Path) -> impl Fn(EscrowError) -> Failure {
     move |error| Failure::new(format!("cannot use {}: {error}", path.display()))

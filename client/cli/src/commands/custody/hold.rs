@@ -1,12 +1,68 @@
 //! `retrograph hold`
 
+use clap::{Args, Subcommand};
 use retrograph_graph::value::Value;
 
-use super::{Locate, System, list, optional, print_rows};
-use crate::args::{HoldAction, PlaceArguments};
+use super::{Locate, StepArguments, System, list, optional, print_rows};
 use crate::failure::Failure;
+use crate::options::ListingArguments;
+use crate::parameters::{Pair, parse_pair};
 use crate::past::Point;
 use crate::terminal;
+
+/// `retrograph hold …`
+#[derive(Debug, Subcommand)]
+pub enum HoldAction {
+    /// Keep a graph, or the elements that a query finds, from retention, erasure, dropping and pruning
+    #[command(
+        after_help = "Example: retrograph hold place harbor --case 12 --authority 'Court order 88' --query 'MATCH (a:Account {id: \"A-1177\"}) RETURN a'"
+    )]
+    Place(PlaceArguments),
+    /// List the holds
+    #[command(after_help = "Example: retrograph hold list --output json")]
+    List(ListingArguments),
+    /// Ask an ombudsperson to approve the release of a hold; after the approval, release it
+    #[command(after_help = "Example: retrograph hold release 3f9a1c07b2e4 --reason 'case closed'")]
+    Release {
+        /// The id of the hold
+        id: String,
+        /// Why, for the ombudsperson
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+        #[command(flatten)]
+        step: StepArguments,
+    },
+    /// Say that a restored database has all holds that are in force, so that retention and erasure go on
+    #[command(after_help = "Example: retrograph hold confirm")]
+    Confirm(ListingArguments),
+}
+
+/// `retrograph hold place`
+#[derive(Debug, Args)]
+pub struct PlaceArguments {
+    /// The graph
+    pub graph: String,
+    /// The case
+    #[arg(long, value_name = "TEXT")]
+    pub case: String,
+    /// Who has ordered the hold
+    #[arg(long, value_name = "TEXT")]
+    pub authority: String,
+    /// A query that returns the nodes and relationships to hold [default: the whole graph]
+    #[arg(long, value_name = "CYPHER")]
+    pub query: Option<String>,
+    /// A parameter of the query: JSON where the value is JSON, else a string. Can be given many times
+    #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parse_pair, requires = "query")]
+    pub parameters: Vec<Pair>,
+    /// The beginning of the held history: an instant or a version [default: the oldest that is kept]
+    #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
+    pub from: Option<Point>,
+    /// The end of the period that the case is about [default: open]
+    #[arg(long, value_name = "MOMENT", value_parser = Point::parse)]
+    pub to: Option<Point>,
+    #[command(flatten)]
+    pub step: StepArguments,
+}
 
 /// `retrograph hold …`
 pub fn run(locate: Locate<'_>, action: &HoldAction) -> Result<(), Failure> {

@@ -1,17 +1,62 @@
 //! `retrograph keyring`
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::{Args, Subcommand};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_keyring::Keyring;
 use retrograph_server::{Database, restore_keyring};
 
-use super::files::{open_envelope, public_key, two};
+use super::files::{OpenArguments, open_envelope, public_key, two};
 use super::{Locate, print_rows};
-use crate::args::{KeyringAction, KeyringArguments, OpenArguments};
 use crate::failure::Failure;
+use crate::options::ListingArguments;
 use crate::terminal;
+
+/// `retrograph keyring …`
+#[derive(Debug, Subcommand)]
+pub enum KeyringAction {
+    /// Make the keyring that personal properties need, with a backup that two custodians can open
+    #[command(
+        after_help = "Example: retrograph keyring create --backup file:///mnt/keys --custodian ana.pub --custodian ben.pub"
+    )]
+    Create(KeyringArguments),
+    /// Move the backup of the keyring, or seal it to other custodians
+    #[command(
+        after_help = "Example: retrograph keyring configure --backup s3://keys/prod --custodian ana.pub --custodian cleo.pub"
+    )]
+    Configure(KeyringArguments),
+    /// List the members that may have the keyring, and the state of their copies
+    #[command(after_help = "Example: retrograph keyring status")]
+    Status(ListingArguments),
+    /// Put the keyring from its backup into a data directory, without a server
+    #[command(
+        after_help = "Example: retrograph keyring restore keys.escrow --key ana.key --key ben.key --data restored"
+    )]
+    Restore(OpenArguments),
+    /// Declare that the copy on a former member, or at a former URL, was destroyed by other means
+    #[command(after_help = "Example: retrograph keyring write-off 3")]
+    WriteOff {
+        /// The id of the member, or the URL
+        copy: String,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
+}
+
+/// `retrograph keyring create` and `configure`
+#[derive(Debug, Args)]
+pub struct KeyringArguments {
+    /// Where the backup is kept: the URL of a directory (file:///…) or of a bucket without versioning, apart from the backups of the data
+    #[arg(long, value_name = "URL")]
+    pub backup: String,
+    /// The public key of a custodian, who is named after the file. Give it twice
+    #[arg(long = "custodian", value_name = "FILE", required = true)]
+    pub custodians: Vec<PathBuf>,
+    #[command(flatten)]
+    pub listing: ListingArguments,
+}
 
 /// `retrograph keyring …`
 pub fn run(data: &Path, locate: Locate<'_>, action: &KeyringAction) -> Result<(), Failure> {

@@ -6,27 +6,38 @@ mod files;
 pub mod hold;
 pub mod keyring;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use clap::Args;
 use retrograph_daemon::actor;
 use retrograph_engine::{Collected, Output, Parameters};
 use retrograph_graph::value::Value;
 
-use super::query;
-use crate::args::{ListingArguments, QueryArguments, ServerArguments};
 use crate::conversation::{Conversation as _, Origin};
 use crate::evidence::write_file;
 use crate::failure::Failure;
+use crate::options::{ListingArguments, ServerArguments};
 use crate::output::{Format, Printer};
+use crate::query::QueryArguments;
 use crate::remote::{Place, Remote};
-use crate::session::{self, Session};
-use crate::terminal;
+use crate::session::Session;
+use crate::{query, session, terminal};
 
 const SYSTEM: &str = "system";
 
 /// Tells where a server is.
 type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
+
+/// A step whose receipt can be kept.
+#[derive(Debug, Args)]
+pub struct StepArguments {
+    /// Write the receipt of this step to a file
+    #[arg(long, value_name = "FILE")]
+    pub receipt: Option<PathBuf>,
+    #[command(flatten)]
+    pub listing: ListingArguments,
+}
 
 /// Prints the rows of a statement.
 fn print_rows<const N: usize>(

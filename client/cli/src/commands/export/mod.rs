@@ -8,6 +8,7 @@ use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use clap::{Args, ValueEnum};
 use retrograph_daemon::actor;
 use retrograph_engine::Output;
 use retrograph_graph::Graph;
@@ -20,21 +21,67 @@ use retrograph_ingest::export::{
 use retrograph_ingest::schema;
 use retrograph_server::job_kinds;
 
-use super::job_file::{JobFile, Order};
-use crate::args::{ExportArguments, ExportFormat};
 use crate::conversation::Conversation;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::Moment;
+use crate::options::{MomentArguments, ServerArguments};
 use crate::output::warn_of_formulas;
-use crate::remote::{self, Connection, Place, Remote, Server};
+use crate::query::job_file::{JobFile, Order};
+use crate::remote::{Connection, Place, Remote, Server};
 use crate::session::{Session, open, open_to_look};
-use crate::terminal;
+use crate::{remote, terminal};
 
 /// How many bytes of lines are fetched from a server before they are written.
 const FETCHED_BYTES: usize = 256 << 10;
 
 const NODES_QUERY: &str = "MATCH (n) RETURN n";
 const RELATIONSHIPS_QUERY: &str = "MATCH ()-[r]->() RETURN r";
+
+/// `retrograph export`
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: retrograph export harbor --as-of 2026-01-10T12:00:00Z \
+    --format jsonl > harbor.jsonl"
+)]
+pub struct ExportArguments {
+    /// The graph
+    pub graph: String,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    /// JSON Lines, two CSV files with typed headers, or Parquet files
+    #[arg(long, value_enum, default_value_t = ExportFormat::Jsonl)]
+    pub format: ExportFormat,
+    /// With --format csv: put an apostrophe before texts that a spreadsheet would change, such as
+    /// =1+1 or 007; `import csv` takes it off again
+    #[arg(long)]
+    pub spreadsheet: bool,
+    /// Write every version with its time, and with the periods that it states
+    #[arg(long)]
+    pub history: bool,
+    /// Write when in the world each element held, and with which properties (`VALID FROM`), as far as is known
+    #[arg(long)]
+    pub times: bool,
+    /// The file for JSON Lines [default: standard output], or the directory for CSV or Parquet
+    #[arg(long, value_name = "PATH", required_if_eq_any([("format", "csv"), ("format", "parquet")]))]
+    pub to: Option<PathBuf>,
+    /// State in the ledger under this name how far the file is written, so that it has a manifest; run again, it goes on
+    /// where it was stopped
+    #[arg(long, value_name = "NAME", requires = "to")]
+    pub job: Option<String>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
+
+/// The forms of an export.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ExportFormat {
+    /// One JSON object a line
+    Jsonl,
+    /// `nodes.csv` and `relationships.csv`
+    Csv,
+    /// `nodes.parquet` and `relationships.parquet`, for DuckDB and Spark
+    Parquet,
+}
 
 /// Runs the command.
 pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {

@@ -1,8 +1,9 @@
 //! `retrograph export --format parquet`: a directory of files for DuckDB and Spark.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use retrograph_client::{Graph, Moment};
 use retrograph_cold::{
@@ -13,11 +14,11 @@ use retrograph_graph::GraphRead;
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::sync_directory;
 
-use crate::args::ExportArguments;
+use super::ExportArguments;
 use crate::failure::{Failure, chain};
 use crate::progress::Progress;
-use crate::remote::{self, Connection};
-use crate::terminal;
+use crate::remote::Connection;
+use crate::{remote, terminal};
 
 /// How many rows are fetched from a server before they are written.
 const FETCHED_ROWS: usize = 1_024;

@@ -2,18 +2,22 @@
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use clap::{Args, Subcommand};
+use retrograph_config::parse_duration;
 use retrograph_graph::value::Value;
 use retrograph_report::text;
 use serde_json::Value as Json;
 
 use super::asking::{System, items, optional};
+use super::propose::ProposeArguments;
 use super::{description, propose};
-use crate::args::{AccessAction, ReplayedArguments};
-use crate::commands::system::Locate;
 use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind};
+use crate::options::{ListingArguments, ServerArguments};
 use crate::output::{Format, print_table};
+use crate::remote::Locate;
 use crate::terminal;
 
 const CHANGE: [&str; 7] = [
@@ -31,6 +35,65 @@ const IMPACT: [&str; 10] = [
     "unitsBefore",
     "unitsAfter",
 ];
+
+/// `retrograph access …`
+#[derive(Debug, Subcommand)]
+pub enum AccessAction {
+    /// Print the tenants, roles, users' roles, policies, budgets and flags as an access file
+    #[command(after_help = "Example: retrograph access export > access/prod.toml")]
+    Export {
+        /// Only these sections; applying the file leaves the others alone
+        #[arg(long, value_name = "SECTION,…", value_delimiter = ',')]
+        only: Vec<String>,
+        #[command(flatten)]
+        server: ServerArguments,
+    },
+    /// Show what applying a file would change, who last changed it, and who would gain or lose rows
+    #[command(
+        after_help = "The id of the plan is written to FILE.plan, for `access apply`.\n\nExample: retrograph access plan access/prod.toml --since 30d"
+    )]
+    Plan {
+        /// The access file, or - for standard input, such as the export of another environment
+        file: PathBuf,
+        #[command(flatten)]
+        replay: ReplayedArguments,
+        /// Fail if anything differs
+        #[arg(long)]
+        check: bool,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
+    /// Make the live state that of a file, in one commit, unless either has changed since the plan
+    #[command(after_help = "Example: retrograph access apply access/prod.toml")]
+    Apply {
+        /// The access file, or - for standard input
+        file: PathBuf,
+        /// The id that `access plan` printed [default: the one in FILE.plan]
+        #[arg(long, value_name = "ID")]
+        plan: Option<String>,
+        /// Apply the file without a plan
+        #[arg(long, conflicts_with = "plan")]
+        yes: bool,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
+    /// Open or update the pull request in which a file adopts the live state's drift
+    #[command(
+        after_help = "Example: retrograph access propose access/prod.toml --repo https://git.example.org/ops/access --token-file token --signing-key id_ed25519"
+    )]
+    Propose(Box<ProposeArguments>),
+}
+
+/// The requests by which the impact of a change is judged.
+#[derive(Debug, Args)]
+pub struct ReplayedArguments {
+    /// How far back requests are replayed
+    #[arg(long, value_name = "TIME", default_value = "7d", value_parser = parse_duration)]
+    pub since: Duration,
+    /// How many receipts of each graph are replayed at most
+    #[arg(long, value_name = "COUNT", default_value_t = 2_000)]
+    pub sample: u32,
+}
 
 /// Runs the action.
 pub fn run(locate: Locate<'_>, action: &AccessAction) -> Result<(), Failure> {

@@ -7,12 +7,11 @@ use retrograph_graph::value::Value;
 use retrograph_server::Wanted;
 use serde_json::Value as Json;
 
-use crate::args::ServerArguments;
-use crate::commands::system::{Locate, served};
 use crate::conversation::{Conversation as _, Origin, Proof, Ran};
 use crate::failure::{Failure, Kind, chain};
+use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
-use crate::remote::Remote;
+use crate::remote::{Locate, Remote, served};
 use crate::terminal;
 
 /// A conversation with `system`.

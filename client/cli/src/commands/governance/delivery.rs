@@ -10,6 +10,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::Args;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_report::{Channel, Mail, Page, ReportError};
 use serde::Deserialize;
@@ -20,11 +21,45 @@ use url::Url;
 use super::asking::System;
 use super::outside::{agent, check_protected, with_retries};
 use super::period;
-use crate::args::DeliveryArguments;
-use crate::commands::system::Locate;
-use crate::evidence::{self, read_text, write_file};
+use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind, chain};
-use crate::terminal;
+use crate::options::ServerArguments;
+use crate::remote::Locate;
+use crate::{evidence, terminal};
+
+/// Which week a page is about, and where it goes. Without a destination it is printed.
+#[derive(Debug, Args)]
+pub struct DeliveryArguments {
+    /// An ISO week, such as 2027-W01 [default: the last whole week]
+    #[arg(long)]
+    pub week: Option<String>,
+    /// Write the page to this file
+    #[arg(long, value_name = "FILE")]
+    pub to: Option<PathBuf>,
+    /// Keep the page with the rows and receipts of its queries in this folder, and send it to nobody twice
+    #[arg(long, value_name = "DIR")]
+    pub archive: Option<PathBuf>,
+    /// Send it to this address; may be repeated
+    #[arg(long, value_name = "ADDRESS")]
+    pub mail: Vec<String>,
+    /// The sender of the mail
+    #[arg(long, value_name = "ADDRESS")]
+    pub mail_from: Option<String>,
+    /// The mail server, such as smtps://host or smtp://host:587?tls=required [default: $RETROGRAPH_SMTP, which may hold a password]
+    #[arg(long, value_name = "URL")]
+    pub smtp: Option<String>,
+    /// Post it to this address, signed as Standard Webhooks says
+    #[arg(long, value_name = "URL", requires = "webhook_secret")]
+    pub webhook: Option<Url>,
+    /// The file with the secret of the webhook: whsec_ and Base64
+    #[arg(long, value_name = "FILE")]
+    pub webhook_secret: Option<PathBuf>,
+    /// Post its summary to this incoming webhook of Slack
+    #[arg(long, value_name = "URL")]
+    pub slack: Option<Url>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Who gets a page.
 #[derive(Deserialize)]

@@ -6,7 +6,7 @@ mod asking;
 mod delivery;
 #[cfg(feature = "access")]
 mod description;
-pub mod outlook;
+pub mod forecast;
 mod outside;
 mod period;
 #[cfg(feature = "access")]
@@ -15,3 +15,4 @@ mod policy_tests;
 mod propose;
 pub mod report;
 pub mod usage;
+pub mod why;

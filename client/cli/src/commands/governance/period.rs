@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use clap::Args;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -9,11 +10,27 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::period::{DAY, around};
 
-use crate::args::PeriodArguments;
 use crate::failure::{Failure, Kind};
 use crate::moment::parse_instant;
 
 pub(super) type Period = Range<SystemTime>;
+
+/// A period in UTC.
+#[derive(Debug, Args)]
+pub struct PeriodArguments {
+    /// A month, such as 2027-01 [default: this one]
+    #[arg(long, conflicts_with_all = ["week", "from", "to"])]
+    pub month: Option<String>,
+    /// An ISO week, such as 2027-W01
+    #[arg(long, conflicts_with_all = ["from", "to"])]
+    pub week: Option<String>,
+    /// From this month, day or instant on
+    #[arg(long, value_name = "TIME")]
+    pub from: Option<String>,
+    /// Up to this one, which is left out [default: now]
+    #[arg(long, value_name = "TIME", requires = "from")]
+    pub to: Option<String>,
+}
 
 fn instant(text: &str) -> Result<SystemTime, Failure> {
     parse_instant(text).map_err(|reason| Failure::of(Kind::Usage, reason))

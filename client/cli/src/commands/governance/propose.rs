@@ -1,25 +1,68 @@
 //! `retrograph access propose`: keeps the pull request of an environment in step with its drift.
 
 use std::collections::BTreeSet;
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
 
+use clap::Args;
+use retrograph_config::parse_duration;
 use retrograph_forge::{Checkout, Committer, Forge, ForgeError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 use retrograph_report::text;
 use serde_json::Value as Json;
+use url::Url;
 
-use super::access::{in_file, plan};
+use super::access::{ReplayedArguments, in_file, plan};
 use super::asking::{System, items};
 use super::outside::{agent, with_retries};
 use super::{description, policy_tests};
-use crate::args::ProposeArguments;
-use crate::commands::system::Locate;
 use crate::evidence::{read_text, write_file};
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::parse_instant;
+use crate::options::ListingArguments;
 use crate::output::print_table;
+use crate::remote::Locate;
 use crate::{scratch, terminal};
+
+/// `retrograph access propose`
+#[derive(Debug, Args)]
+pub struct ProposeArguments {
+    /// The path of the access file in the repository. Each file is an environment, with one pull request
+    #[arg(default_value = "access/prod.toml")]
+    pub file: PathBuf,
+    /// The repository, as https://HOST/OWNER/NAME
+    #[arg(long, value_name = "URL")]
+    pub repo: Url,
+    /// gitea, github or gitlab [default: by the host, else gitea]
+    #[arg(long, value_name = "KIND")]
+    pub forge: Option<retrograph_forge::Kind>,
+    /// The file with the token of the forge [default: the token in $RETROGRAPH_FORGE_TOKEN]
+    #[arg(long, value_name = "FILE")]
+    pub token_file: Option<PathBuf>,
+    /// Trust the forge that these authorities vouch for, in PEM [default: those the system trusts]
+    #[arg(long, value_name = "FILE")]
+    pub forge_ca: Option<PathBuf>,
+    /// The branch that has the file [default: the repository's default branch]
+    #[arg(long, value_name = "BRANCH")]
+    pub base: Option<String>,
+    /// The private SSH key that signs the commit [default: the key that git is configured with]
+    #[arg(long, value_name = "FILE")]
+    pub signing_key: Option<PathBuf>,
+    /// The mail address of the committer [default: that of git's configuration]
+    #[arg(long, value_name = "ADDRESS")]
+    pub email: Option<String>,
+    /// Wait until the oldest drift is so old, so that changes that belong together come together
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration)]
+    pub batch: Duration,
+    /// Also propose the fixes of `retrograph forecast`
+    #[arg(long)]
+    pub forecast: bool,
+    #[command(flatten)]
+    pub replay: ReplayedArguments,
+    #[command(flatten)]
+    pub listing: ListingArguments,
+}
 
 impl From<ForgeError> for Failure {
     fn from(error: ForgeError) -> Self {

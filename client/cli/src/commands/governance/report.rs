@@ -1,16 +1,19 @@
 //! `retrograph report`: the week of one tenant, or of each tenant of a file.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use clap::Args;
+use retrograph_config::parse_duration;
 use retrograph_identity::check_name;
 use retrograph_report::Week;
 
-use super::delivery::{Recipients, Sender};
-use crate::args::ReportArguments;
-use crate::commands::system::Locate;
+use super::delivery::{DeliveryArguments, Recipients, Sender};
 use crate::evidence::read_text;
 use crate::failure::{Failure, Kind};
+use crate::options::parse_percent;
+use crate::remote::Locate;
 use crate::terminal;
 
 const QUERIES: [(&str, &str); 6] = [
@@ -21,6 +24,26 @@ const QUERIES: [(&str, &str); 6] = [
     ("hints", "CALL usage.hints($from, $to, $tenant)"),
     ("gaps", "CALL usage.gaps($from, $to)"),
 ];
+
+/// `retrograph report`
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph report acme --week 2027-W01 --to acme.html")]
+pub struct ReportArguments {
+    /// The tenant
+    #[arg(required_unless_present = "recipients")]
+    pub tenant: Option<String>,
+    /// Report on each tenant of this file, to the recipients that it lists
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["tenant", "to", "mail", "webhook", "slack"])]
+    pub recipients: Option<PathBuf>,
+    /// How many queries must be free of server faults; the rest is the error budget
+    #[arg(long, value_name = "PERCENT", default_value = "99.9%", value_parser = parse_percent)]
+    pub objective: f64,
+    /// Show the hours saved, on your assumption that a successful query saves so much work
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub saved_per_query: Option<Duration>,
+    #[command(flatten)]
+    pub delivery: DeliveryArguments,
+}
 
 /// Makes and sends the reports. One that fails does not hold the others back.
 pub fn run(locate: Locate<'_>, arguments: &ReportArguments) -> Result<(), Failure> {

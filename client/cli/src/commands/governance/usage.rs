@@ -1,21 +1,23 @@
 //! `retrograph usage`: metering, and what follows from it.
 
 use std::io::{ErrorKind, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::{Args, Subcommand, ValueEnum};
 use retrograph_graph::value::Value;
 use retrograph_report::{Digest, text};
 use serde_json::{Value as Json, json};
 
 use super::asking::{System, optional};
-use super::delivery::{Recipients, Sender};
+use super::delivery::{DeliveryArguments, Recipients, Sender};
 use super::period;
-use crate::args::{Metering, UsageAction, UsageArguments};
-use crate::commands::system::Locate;
+use super::period::PeriodArguments;
 use crate::evidence::read_text;
 use crate::failure::Failure;
 use crate::moment::parse_instant;
+use crate::options::{ListingArguments, ServerArguments};
 use crate::output::Format;
+use crate::remote::Locate;
 use crate::terminal;
 
 const TOTALS: &str = "CALL usage.totals($from, $to, $by, $tenant)";
@@ -25,6 +27,92 @@ const MOVEMENTS: &str = "CALL usage.movements($from, $to, $by, $prices)";
 const METERED: [&str; 7] = [
     "member", "units", "queries", "rejected", "epsilon", "psiRuns", "bytes",
 ];
+
+/// How metering is printed.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Metering {
+    /// The main columns, for people
+    Table,
+    /// One JSON object a row and line
+    Json,
+    /// RFC 4180 with a header
+    Csv,
+    /// One CloudEvent on a line for each hour, member and tenant that is final
+    Cloudevents,
+}
+
+/// `retrograph usage`
+#[derive(Debug, Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    after_help = "Example: retrograph usage --month 2027-01 --by tenant --output csv"
+)]
+pub struct UsageArguments {
+    #[command(subcommand)]
+    pub action: Option<UsageAction>,
+    #[command(flatten)]
+    pub period: PeriodArguments,
+    /// One row for each tenant, or for each tenant and part of the period
+    #[arg(long, default_value = "tenant", value_parser = ["tenant", "hour", "day", "week", "month"])]
+    pub by: String,
+    /// Only this tenant
+    #[arg(long)]
+    pub tenant: Option<String>,
+    /// How it is printed
+    #[arg(long, value_enum, default_value_t = Metering::Table)]
+    pub output: Metering,
+    /// The `source` of the CloudEvents, which tells your databases apart
+    #[arg(long, value_name = "URI", default_value = "urn:retrograph:usage")]
+    pub source: String,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
+
+/// `retrograph usage …`
+#[derive(Debug, Subcommand)]
+pub enum UsageAction {
+    /// New, expansion, contraction, churn and net revenue retention
+    #[command(
+        after_help = "Example: retrograph usage movements --from 2026-01 --prices prices.toml"
+    )]
+    Movements {
+        #[command(flatten)]
+        period: PeriodArguments,
+        /// The periods that are compared
+        #[arg(long, default_value = "month", value_parser = ["month", "week"])]
+        by: String,
+        /// The prices of one such period [default: amounts are request units]
+        #[arg(long, value_name = "FILE")]
+        prices: Option<PathBuf>,
+        /// One row for each tenant and period
+        #[arg(long)]
+        tenants: bool,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
+    /// The times of which the usage record says nothing
+    #[command(after_help = "Example: retrograph usage gaps --month 2027-01")]
+    Gaps {
+        #[command(flatten)]
+        period: PeriodArguments,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
+    /// The effect of the hints to upgrade, compared with the holdout group
+    #[command(after_help = "Example: retrograph usage hints")]
+    Hints(ListingArguments),
+    /// The operator's page about a week: movements, forecasts and the effect of hints
+    #[command(
+        after_help = "Example: retrograph usage digest --prices weekly-prices.toml --to digest.html"
+    )]
+    Digest {
+        /// The prices of one week [default: amounts are request units]
+        #[arg(long, value_name = "FILE")]
+        prices: Option<PathBuf>,
+        #[command(flatten)]
+        delivery: Box<DeliveryArguments>,
+    },
+}
 
 /// Runs the command.
 pub fn run(locate: Locate<'_>, arguments: &UsageArguments) -> Result<(), Failure> {

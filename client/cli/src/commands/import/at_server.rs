@@ -16,13 +16,13 @@ use retrograph_ingest::{
     SourceError, origin_of,
 };
 
-use super::rejects::Rejects;
+use super::arguments::ImportArguments;
 use super::{interrupted, not_written, tell, too_many_rejects};
-use crate::args::ImportArguments;
 use crate::failure::{Failure, Kind, chain};
 use crate::progress::Progress;
-use crate::remote::{self, Connection, Server, Stopped};
-use crate::terminal;
+use crate::rejects::Rejects;
+use crate::remote::{Connection, Server, Stopped};
+use crate::{remote, terminal};
 
 /// Why an import stopped.
 enum Trouble {

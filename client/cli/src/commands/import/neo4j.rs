@@ -10,16 +10,16 @@ use std::path::Path;
 use retrograph_engine::Output;
 use retrograph_graph::value::Value;
 
+use self::address::Address;
+use self::connection::Server;
+use self::counts::Count;
+use self::source::Neo4jSource;
+use super::arguments::Neo4jArguments;
 use super::{Destination, import};
-use crate::args::Neo4jArguments;
 use crate::failure::{Failure, Kind, chain};
 use crate::output::{Format, Printer};
 use crate::remote::Place;
 use crate::terminal;
-use address::Address;
-use connection::Server;
-use counts::Count;
-use source::Neo4jSource;
 
 /// The variables that Neo4j's own tools read.
 const USER_VARIABLE: &str = "NEO4J_USERNAME";

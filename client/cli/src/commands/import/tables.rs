@@ -1,6 +1,7 @@
 //! Imports of files whose columns are described like those of CSV.
 
-use std::io::{self, Write};
+use std::io;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,8 +13,8 @@ use retrograph_ingest::table::{
     JsonTable, Opener, TableSource, has_plain_records, is_apoc_export, open_apoc_export,
 };
 
+use super::arguments::{CsvArguments, JsonArguments, TableArguments, XlsxArguments};
 use super::import;
-use crate::args::{CsvArguments, JsonArguments, TableArguments, XlsxArguments};
 use crate::failure::{Failure, Kind};
 use crate::remote::Place;
 use crate::terminal;

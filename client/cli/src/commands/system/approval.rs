@@ -1,43 +1,58 @@
 //! `retrograph approval` and `retrograph flag`. Both call procedures on the graph `system` of a server.
 
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
 use retrograph_graph::value::Value;
 
-use super::{Locate, SYSTEM, change, list, served};
-use crate::args::{ApprovalAction, DecisionArguments, FlagAction};
+use super::{SYSTEM, list};
 use crate::conversation::Conversation as _;
 use crate::evidence::write_file;
 use crate::failure::Failure;
-use crate::past::{Point, literal};
-use crate::remote::Remote;
+use crate::options::{ListingArguments, ServerArguments};
+use crate::past::literal;
+use crate::remote::{Locate, Remote, served};
 use crate::terminal;
 
 /// `retrograph approval …`
-pub fn approval(locate: Locate<'_>, action: &ApprovalAction) -> Result<(), Failure> {
+#[derive(Debug, Subcommand)]
+pub enum ApprovalAction {
+    /// List the requests that you have made or may decide
+    #[command(after_help = "Example: retrograph approval list --output json")]
+    List(ListingArguments),
+    /// Approve the request of another user
+    #[command(
+        after_help = "Example: retrograph approval approve 3f9a1c07b2e4 --comment 'for case 12' --receipt approved.cose"
+    )]
+    Approve(DecisionArguments),
+    /// Refuse the request of another user
+    #[command(
+        after_help = "Example: retrograph approval refuse 3f9a1c07b2e4 --comment 'use last month'"
+    )]
+    Refuse(DecisionArguments),
+}
+
+/// `retrograph approval approve` and `refuse`
+#[derive(Debug, Args)]
+pub struct DecisionArguments {
+    /// The id of the request, as `approval list` shows it
+    pub id: String,
+    /// Why, for the record
+    #[arg(long, value_name = "TEXT")]
+    pub comment: Option<String>,
+    /// Write the receipt of the decision to this file
+    #[arg(long, value_name = "FILE")]
+    pub receipt: Option<PathBuf>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
+
+/// `retrograph approval …`
+pub fn run(locate: Locate<'_>, action: &ApprovalAction) -> Result<(), Failure> {
     match action {
         ApprovalAction::List(arguments) => list(locate, "approval.list", arguments),
         ApprovalAction::Approve(arguments) => decide(locate, ["approve", "approved"], arguments),
         ApprovalAction::Refuse(arguments) => decide(locate, ["refuse", "refused"], arguments),
-    }
-}
-
-/// `retrograph flag …`
-pub fn flag(locate: Locate<'_>, action: &FlagAction) -> Result<(), Failure> {
-    match action {
-        FlagAction::List(arguments) => list(locate, "flag.list", arguments),
-        FlagAction::History(arguments) => list(locate, "flag.history", arguments),
-        FlagAction::Set {
-            name,
-            state,
-            tenant,
-            reason,
-            until,
-            server,
-        } => {
-            let [tenant, name, reason] = [tenant, name, reason].map(|text| literal(text));
-            let until = until.as_ref().map_or("null", Point::text);
-            let text = format!("CALL flag.set({tenant}, {name}, {state}, {reason}, {until})");
-            change(locate, text, server)
-        }
     }
 }
 

@@ -1,30 +1,18 @@
 //! The commands that call procedures on the graph `system` of a server, and what they share.
 
 pub mod approval;
+pub mod flag;
 #[cfg(feature = "psi")]
 pub mod psi;
 pub mod tenant;
 
-use super::query;
-use crate::args::{ListingArguments, QueryArguments, ServerArguments};
-use crate::failure::{Failure, Kind};
-use crate::remote::Place;
-use crate::remote::login::Server;
+use crate::failure::Failure;
+use crate::options::{ListingArguments, ServerArguments};
+use crate::query;
+use crate::query::QueryArguments;
+use crate::remote::{Locate, Place, served};
 
 const SYSTEM: &str = "system";
-
-/// Tells where a server is.
-pub(super) type Locate<'l> = &'l dyn Fn(&ServerArguments) -> Place;
-
-pub(super) fn served(locate: Locate<'_>, arguments: &ServerArguments) -> Result<Server, Failure> {
-    match locate(arguments) {
-        Place::Here(_) => Err(Failure::of(
-            Kind::Usage,
-            "this command needs a running server whose users log in; start one, or name it with --server",
-        )),
-        Place::There(server) => Ok(server),
-    }
-}
 
 /// Prints the rows of a procedure without arguments.
 fn list(locate: Locate<'_>, procedure: &str, arguments: &ListingArguments) -> Result<(), Failure> {

@@ -3,56 +3,15 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::builder::TypedValueParser;
 use clap::{Args, Subcommand};
 use retrograph_config::parse_duration;
 use retrograph_engine::AsOf;
 use retrograph_graph::ids::{SystemTime, Version};
 
-use super::ServerArguments;
 use crate::moment::parse_instant;
+use crate::options::{Location, ServerArguments, location, url};
 use crate::output::Format;
-
-/// Where a backup is.
-#[derive(Clone, Debug)]
-pub enum Location {
-    /// A data directory of its own.
-    Directory(PathBuf),
-    /// The URL of a repository.
-    Repository(String),
-}
-
-/// Reads a path or a URL. A mistyped URL is refused, because as a path it would make a folder such as `s3:`.
-pub(super) fn location() -> impl TypedValueParser<Value = Location> {
-    PathBufValueParser::new().try_map(|path| {
-        let text = path.to_string_lossy();
-        let is_scheme = |name: &str| {
-            name.starts_with(|c: char| c.is_ascii_alphabetic())
-                && name
-                    .chars()
-                    .all(|c| c.is_ascii_alphanumeric() || "+.-".contains(c))
-        };
-        match text
-            .split_once(":/")
-            .is_some_and(|(scheme, _)| is_scheme(scheme))
-        {
-            true => url(&text).map(Location::Repository),
-            false => Ok(Location::Directory(path)),
-        }
-    })
-}
-
-fn url(text: &str) -> Result<String, &'static str> {
-    match ["s3://", "az://", "gs://", "file://"]
-        .iter()
-        .any(|scheme| text.starts_with(scheme))
-    {
-        true => Ok(text.to_owned()),
-        false => Err(
-            "the address of a repository begins with s3://, az://, gs:// or file://; `retrograph verify --store` checks a backup directory",
-        ),
-    }
-}
 
 fn moment(text: &str) -> Result<AsOf, String> {
     match text.parse::<u64>() {

@@ -2,7 +2,8 @@
 //!
 //! Steps are stated in one conversation while the rows come in another, which has a thread of its own.
 
-use std::io::{self, BufWriter};
+use std::io;
+use std::io::BufWriter;
 use std::path::Path;
 
 use retrograph_graph::ids::Version;
@@ -10,8 +11,8 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
 use retrograph_server::job_kinds;
 
+use super::Opener;
 use super::job_file::{JobFile, Order};
-use super::query::Opener;
 use crate::conversation::{Conversation, Origin};
 use crate::failure::{Failure, Kind};
 use crate::manifest::hash_of;

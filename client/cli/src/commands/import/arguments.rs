@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::{ArgAction, Args, Subcommand, ValueEnum};
+use clap::{ArgAction, Args, Subcommand};
 
-use super::{MomentArguments, ServerArguments, SingerArguments};
+use crate::options::{EncodingArguments, ServerArguments, SingerArguments};
 
 /// What every import is told.
 #[derive(Debug, Args)]
@@ -58,14 +58,6 @@ pub struct ImportArguments {
     pub actor: Option<String>,
     #[command(flatten)]
     pub server: ServerArguments,
-}
-
-/// How the bytes of files become text.
-#[derive(Clone, Copy, Debug, Default, Args)]
-pub struct EncodingArguments {
-    /// The encoding of files without a byte order mark, such as utf-16 or windows-1252 [default: utf-8]
-    #[arg(long, visible_alias = "input-encoding", value_name = "NAME")]
-    pub encoding: Option<retrograph_textfile::Encoding>,
 }
 
 /// `retrograph import …`
@@ -326,52 +318,6 @@ pub struct Neo4jArguments {
     pub authority: Option<PathBuf>,
     #[command(flatten)]
     pub import: ImportArguments,
-}
-
-/// `retrograph export`
-#[derive(Debug, Args)]
-#[command(
-    after_help = "Example: retrograph export harbor --as-of 2026-01-10T12:00:00Z \
-    --format jsonl > harbor.jsonl"
-)]
-pub struct ExportArguments {
-    /// The graph
-    pub graph: String,
-    #[command(flatten)]
-    pub moment: MomentArguments,
-    /// JSON Lines, two CSV files with typed headers, or Parquet files
-    #[arg(long, value_enum, default_value_t = ExportFormat::Jsonl)]
-    pub format: ExportFormat,
-    /// With --format csv: put an apostrophe before texts that a spreadsheet would change, such as
-    /// =1+1 or 007; `import csv` takes it off again
-    #[arg(long)]
-    pub spreadsheet: bool,
-    /// Write every version with its time, and with the periods that it states
-    #[arg(long)]
-    pub history: bool,
-    /// Write when in the world each element held, and with which properties (`VALID FROM`), as far as is known
-    #[arg(long)]
-    pub times: bool,
-    /// The file for JSON Lines [default: standard output], or the directory for CSV or Parquet
-    #[arg(long, value_name = "PATH", required_if_eq_any([("format", "csv"), ("format", "parquet")]))]
-    pub to: Option<PathBuf>,
-    /// State in the ledger under this name how far the file is written, so that it has a manifest; run again, it goes on
-    /// where it was stopped
-    #[arg(long, value_name = "NAME", requires = "to")]
-    pub job: Option<String>,
-    #[command(flatten)]
-    pub server: ServerArguments,
-}
-
-/// The forms of an export.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ExportFormat {
-    /// One JSON object a line
-    Jsonl,
-    /// `nodes.csv` and `relationships.csv`
-    Csv,
-    /// `nodes.parquet` and `relationships.parquet`, for DuckDB and Spark
-    Parquet,
 }
 
 /// What stands around fields; nothing if quotes are characters like others.

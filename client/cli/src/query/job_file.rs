@@ -4,7 +4,8 @@
 //! has by the last step is compared by its hash, and not written twice.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
+use std::io;
+use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -13,7 +14,7 @@ use retrograph_graph::value::Value;
 use retrograph_server::{JobState, JobStep};
 use sha2::{Digest, Sha256};
 
-use super::receipt::rows;
+use super::rows;
 use crate::conversation::Conversation;
 use crate::failure::Failure;
 use crate::manifest::{hash_of, hex};

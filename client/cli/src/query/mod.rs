@@ -1,23 +1,93 @@
-//! `retrograph query`: statements from the command line, a file or standard input.
+//! `retrograph query`: statements from the command line, a file or standard input. Other commands run their statements through it.
+
+mod job;
+pub mod job_file;
 
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
+use clap::Args;
+use clap::builder::TypedValueParser;
 use retrograph_cypher::split_statements;
 use retrograph_daemon::{actor, read_csv_from};
+use retrograph_graph::value::Value;
 use retrograph_server::Wanted;
-
-use super::query_job;
 use retrograph_textfile::{Encoding, NAME_THE_ENCODING, decode};
 
-use crate::args::QueryArguments;
 use crate::conversation::{Conversation, Origin, Ran, choose};
 use crate::failure::{Failure, Kind};
+use crate::options::{EncodingArguments, MomentArguments, ServerArguments};
 use crate::output::{Format, Printer};
 use crate::remote::{Place, Remote};
 use crate::session::{Session, open, open_to_look};
 use crate::{evidence, shell, terminal};
+
+/// `retrograph query`
+#[derive(Debug, Default, Args)]
+#[command(
+    after_help = "Example: retrograph query harbor --as-of 2026-01-10T12:00:00Z --param \
+    id=A-1177 'MATCH (:Account {id: $id})-[:PAID]->(b) RETURN DISTINCT b.id'"
+)]
+pub struct QueryArguments {
+    /// Set by the commands whose statements change nothing, so that they leave a backup as it is.
+    #[arg(skip)]
+    pub only_looks: bool,
+    /// The graph; not needed if there is just one
+    #[arg(required_unless_present = "file")]
+    pub graph: Option<String>,
+    /// One or more statements, separated by semicolons; `-` reads them from standard input
+    #[arg(conflicts_with = "file")]
+    pub text: Option<String>,
+    /// Read the statements from a file
+    #[arg(long, value_name = "FILE")]
+    pub file: Option<PathBuf>,
+    #[command(flatten)]
+    pub script: EncodingArguments,
+    /// A parameter: JSON where the value is JSON, else a string. Can be given many times
+    #[arg(long = "param", value_name = "NAME=VALUE", value_parser = crate::parameters::parse_pair)]
+    pub parameters: Vec<crate::parameters::Pair>,
+    /// Parameters from a file that holds a JSON object
+    #[arg(long, value_name = "FILE")]
+    pub params: Option<PathBuf>,
+    #[command(flatten)]
+    pub moment: MomentArguments,
+    /// The folder whose files LOAD CSV may read, as file:///name.csv
+    #[arg(long, value_name = "DIR")]
+    pub import_dir: Option<PathBuf>,
+    /// Have the answer stated in the ledger, and write the receipt to a file; who asked what goes to one beside it that
+    /// ends in .open
+    #[arg(long, value_name = "FILE")]
+    pub receipt: Option<PathBuf>,
+    /// With --receipt: write the promise of the receipt, which waits for no disk
+    #[arg(long, requires = "receipt")]
+    pub promise: bool,
+    /// Run one long query as a job of this name, which reads one version: if it is stopped, the same command goes on with it
+    #[arg(long, value_name = "NAME", requires = "to", conflicts_with = "receipt")]
+    pub job: Option<String>,
+    /// With --job: the file for the rows, as --output json or csv says
+    #[arg(long, value_name = "FILE", requires = "job")]
+    pub to: Option<PathBuf>,
+    /// How results are printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    /// Print CSV for a spreadsheet, with an apostrophe before texts that it would change, such as =1+1 or 007
+    #[arg(long)]
+    pub spreadsheet: bool,
+    /// Why the query is run, such as a case number; receipts record it, and policies can read it
+    #[arg(long, value_name = "TEXT")]
+    pub purpose: Option<String>,
+    /// Give up after a time such as 500ms, 10s or 2m
+    #[arg(long, value_name = "TIME", value_parser = retrograph_config::parse_duration)]
+    pub timeout: Option<Duration>,
+    /// Who runs the query, as recorded with commits [default: the user of the system; at a server, who
+    /// logged in]
+    #[arg(long, value_name = "NAME")]
+    pub actor: Option<String>,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
 
 /// Runs the statements one after the other, up to the first that fails.
 pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
@@ -39,8 +109,8 @@ pub fn run(place: &Place, arguments: QueryArguments) -> Result<(), Failure> {
         Ok(session)
     };
     match (&arguments.job, &arguments.to, &statements[..]) {
-        (Some(job), Some(to), [statement]) => {
-            query_job::run(&prepared, (statement, origin), arguments.output, (job, to))
+        (Some(name), Some(to), [statement]) => {
+            job::run(&prepared, (statement, origin), arguments.output, (name, to))
         }
         (Some(_), _, _) => Err(Failure::of(
             Kind::Usage,
@@ -242,4 +312,17 @@ fn print_text(out: &mut dyn std::io::Write, text: &str) -> Result<(), Failure> {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
         _ => Ok(()),
     }
+}
+
+/// The rows of a query that returns one list a row.
+pub fn rows(session: &dyn Conversation, query: &str) -> Result<Vec<Vec<Value>>, Failure> {
+    let found = session.evaluate(&format!("COLLECT {{ {query} }}"))?;
+    let Value::List(rows) = found else {
+        return Ok(Vec::new());
+    };
+    let row = |row: &Value| match row {
+        Value::List(values) => values.to_vec(),
+        other => vec![other.clone()],
+    };
+    Ok(rows.iter().map(row).collect())
 }

@@ -12,7 +12,7 @@ use retrograph_receipt::{ReceiptId, Statement};
 use retrograph_server::{Database, KeptOpening, ReplayError, Verdict, Withheld, check_openings};
 use retrograph_verify::TreeHead;
 
-use crate::args::VerifyArguments;
+use super::VerifyArguments;
 use crate::failure::{Failure, Kind, chain};
 use crate::{evidence, terminal};
 

@@ -1,25 +1,54 @@
 //! `retrograph replay`: the query of a receipt, asked again; and finding the graph that has a receipt.
 
-use std::path::Path;
+use std::path::PathBuf;
 
+use clap::Args;
 use retrograph_engine::Output;
 use retrograph_graph::value::Value;
 use retrograph_graph::value::text::to_text;
-use retrograph_receipt::{ReceiptId, Statement};
-use retrograph_verify::stated;
 
-use super::query;
-use crate::args::{QueryArguments, ReplayArguments};
 use crate::conversation::Conversation;
-use crate::evidence::{opening_of, read};
+use crate::evidence::ask_about;
 use crate::failure::{Failure, Kind};
+use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
 use crate::past::Point;
+use crate::query::{QueryArguments, rows};
 use crate::remote::Place;
-use crate::terminal;
+use crate::{query, terminal};
 
 /// `retrograph replay`
-pub fn replay(place: &Place, arguments: &ReplayArguments) -> Result<(), Failure> {
+#[derive(Debug, Args)]
+#[command(after_help = "Example: retrograph replay r.cose --against now")]
+pub struct ReplayArguments {
+    /// The receipt
+    #[arg(required_unless_present = "all")]
+    pub receipt: Option<PathBuf>,
+    /// Run the queries of all receipts that a graph keeps again, and count what came of them
+    #[arg(long, value_name = "GRAPH", conflicts_with_all = ["receipt", "against", "open"])]
+    pub all: Option<String>,
+    /// The opening, which tells what was asked [default: beside the receipt, or what the graph keeps]
+    #[arg(long, value_name = "FILE")]
+    pub open: Option<PathBuf>,
+    /// Print how the answer differs from that over another state: `now`, a version or an instant
+    #[arg(long, value_name = "MOMENT", value_parser = parse_against)]
+    pub against: Option<Point>,
+    /// How it is printed
+    #[arg(long, value_enum, default_value_t = Format::Table)]
+    pub output: Format,
+    #[command(flatten)]
+    pub server: ServerArguments,
+}
+
+fn parse_against(text: &str) -> Result<Point, String> {
+    match text.eq_ignore_ascii_case("now") {
+        true => Ok(Point::now()),
+        false => Point::parse(text),
+    }
+}
+
+/// `retrograph replay`
+pub fn run(place: &Place, arguments: &ReplayArguments) -> Result<(), Failure> {
     let mut session = query::begin(place, &QueryArguments::default())?;
     replay_in(&mut *session, arguments)
 }
@@ -77,85 +106,6 @@ pub fn replay_in(
         other => return Err(Failure::new(format!("{other}: {}", to_text(reason)))),
     }
     Ok(())
-}
-
-/// Makes the receipt in a file the one that `$id` and `$opening` are of, and uses its graph.
-pub(super) fn ask_about(
-    session: &mut dyn Conversation,
-    path: &Path,
-    open: Option<&Path>,
-) -> Result<(), Failure> {
-    let statement = statement_of(path)?;
-    let beside = opening_of(path);
-    let open = open.or_else(|| Some(&*beside).filter(|path| path.exists()));
-    let opening = match open {
-        Some(path) => Value::Bytes(read(path)?.into()),
-        None => Value::Null,
-    };
-    session
-        .parameters_mut()
-        .insert("opening".to_owned(), opening);
-    match use_graph_of(session, &statement)? {
-        true => Ok(()),
-        false => Err(Failure::new(
-            "no graph here has this receipt for you; if a release has retired its graph, ask an administrator",
-        )),
-    }
-}
-
-/// What the receipt in a file states. It need not be signed by anybody known: the graph has to know it.
-pub(super) fn statement_of(path: &Path) -> Result<Statement, Failure> {
-    stated(&read(path)?).map_err(|refusal| {
-        let path = path.display();
-        Failure::new(format!("{path} is no receipt: {refusal}"))
-    })
-}
-
-/// Makes a statement the one that `$id` is of, and uses the graph that made it. If that is not here, a restored copy
-/// that has the receipt answers. False if there is none.
-pub(super) fn use_graph_of(
-    session: &mut dyn Conversation,
-    statement: &Statement,
-) -> Result<bool, Failure> {
-    let id = Value::string(statement.id.to_string());
-    session.parameters_mut().insert("id".to_owned(), id);
-    let own = ReceiptId(statement.graph).to_string().replace('-', "");
-    let mut copy = None;
-    for graph in session.graphs()? {
-        session.use_graph(&graph.name)?;
-        let id = rows(
-            session,
-            "CALL db.info() YIELD id RETURN [toLower(replace(id, '-', ''))]",
-        )?;
-        let is_own = id == [[Value::string(&*own)]];
-        let has_it = (is_own || copy.is_none())
-            && !rows(session, "CALL graph.receipt($id) YIELD receipt RETURN [1]")?.is_empty();
-        if is_own {
-            return Ok(has_it);
-        }
-        copy = copy.or(has_it.then_some(graph.name));
-    }
-    let Some(name) = copy else {
-        return Ok(false);
-    };
-    terminal::remark(&format!(
-        "the graph of the receipt is not here; its restored copy `{name}` answers"
-    ));
-    session.use_graph(&name)?;
-    Ok(true)
-}
-
-/// The rows of a query that returns one list a row.
-pub(super) fn rows(session: &dyn Conversation, query: &str) -> Result<Vec<Vec<Value>>, Failure> {
-    let found = session.evaluate(&format!("COLLECT {{ {query} }}"))?;
-    let Value::List(rows) = found else {
-        return Ok(Vec::new());
-    };
-    let row = |row: &Value| match row {
-        Value::List(values) => values.to_vec(),
-        other => vec![other.clone()],
-    };
-    Ok(rows.iter().map(row).collect())
 }
 
 fn print_changes(columns: &[Value], changes: &[Value], output: Format) -> Result<(), Failure> {
