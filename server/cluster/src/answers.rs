@@ -61,6 +61,10 @@ impl Receive for Cluster {
                 cluster.database.take_statements(&question)?;
                 return Ok(bytes::Bytes::new());
             }
+            if topic == topic::LISTENERS {
+                let listeners = cluster.listeners.get().ok_or("this member is starting")?;
+                return Ok((listeners.answer)(&question)?.into());
+            }
             let host = cluster.host();
             if let Some(answer) = host
                 .as_ref()

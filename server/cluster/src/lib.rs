@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use retrograph_errors::chain;
-use retrograph_extension::Host;
+use retrograph_extension::{Host, MemberLink};
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_identity::Authenticator;
@@ -122,6 +122,8 @@ mod topic {
     pub const COMPARE: &str = "compare";
     /// A user is to have a new password, as the owner of a member's data directory wants it.
     pub const RESET_PASSWORD: &str = "reset-password";
+    /// The listeners of the member are to answer.
+    pub const LISTENERS: &str = "listeners";
     /// What became of a write whose answer was lost.
     pub const OUTCOME: &str = "outcome";
 }
@@ -129,6 +131,9 @@ mod topic {
 /// Takes the stream of a client that another member passes on, with what that member says about it. It runs within the runtime,
 /// and must not block.
 pub type ServeRelayed = dyn Fn(MemberId, &[u8], MemberStream) + Send + Sync;
+
+/// Turns a question into its answer.
+pub type AnswerListeners = dyn Fn(&[u8]) -> Result<Vec<u8>, String> + Send + Sync;
 
 /// What the cluster needs of the listeners of its server.
 pub struct Listeners {
@@ -138,6 +143,8 @@ pub struct Listeners {
     pub authenticator: Option<Arc<Authenticator>>,
     /// Becomes true when the server stops.
     pub stop: watch::Receiver<bool>,
+    /// Answers what the listeners of another member [ask](Cluster::ask_listeners). It may wait.
+    pub answer: Box<AnswerListeners>,
     /// Serves the clients of other members.
     pub serve_relayed: Box<ServeRelayed>,
 }
@@ -370,6 +377,11 @@ impl Cluster {
     /// Tells the other members of the listeners, and begins to serve the clients that they pass on. Only the first call counts.
     pub fn serve(&self, listeners: Listeners) {
         self.listeners.get_or_init(|| listeners);
+    }
+
+    /// Asks the [listeners](Listeners::answer) of another member. On a thread that may wait.
+    pub fn ask_listeners(&self, member: MemberId, question: Vec<u8>) -> Result<Vec<u8>, String> {
+        MemberLink::ask(self, member.0, topic::LISTENERS, question, PATIENCE)
     }
 
     fn bolt_address(&self) -> Option<String> {

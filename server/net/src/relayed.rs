@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tracing::warn;
 
+use crate::server::Shared;
 use crate::{Access, bolt, grpc};
 
 /// What a stream to another member is for.
@@ -21,18 +22,23 @@ pub(crate) enum About {
 /// Serves the clients of the other members until the server stops.
 pub(crate) fn serve(
     cluster: &Cluster,
-    access: &Access,
+    shared: &Arc<Shared>,
     bolt: Option<Arc<bolt::Service>>,
     grpc: Option<Arc<grpc::Service>>,
     stop: watch::Receiver<bool>,
 ) {
+    let answering = Arc::downgrade(shared);
     cluster.serve(Listeners {
         bolt_address: bolt.as_ref().map(|service| service.advertised()),
-        authenticator: match access {
+        authenticator: match &shared.access {
             Access::Users(authenticator) => Some(Arc::clone(authenticator)),
             Access::Open { .. } => None,
         },
         stop: stop.clone(),
+        answer: Box::new(move |question| {
+            let shared = answering.upgrade().ok_or("this member is stopping")?;
+            grpc::running::answer(&shared, question)
+        }),
         serve_relayed: Box::new(move |from, about, stream| {
             match (serde_json::from_slice(about), bolt.clone(), grpc.clone()) {
                 (Ok(About::Bolt(introduction)), Some(service), _) => {

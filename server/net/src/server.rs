@@ -495,7 +495,7 @@ impl Server {
         let told = grpc.as_ref().map(|(_, service)| Arc::clone(service));
         if let Some(cluster) = &shared.cluster {
             let bolt = bolt.as_ref().map(|(_, service)| Arc::clone(service));
-            crate::relayed::serve(cluster, &shared.access, bolt, told.clone(), stopped());
+            crate::relayed::serve(cluster, &shared, bolt, told.clone(), stopped());
         }
         // Connections that use the API are limited by `connections` too, so some always remain for probes.
         let has_api = http.iter().any(|(_, service)| service.has_api());

@@ -20,7 +20,7 @@ use super::progress::JobProgress;
 use super::step::JobState;
 use crate::database::{Database, SYSTEM};
 use crate::procedures::text;
-use crate::receipts::procedures::{int, ledger_of, listing};
+use crate::receipts::procedures::{int, ledger_of, listing, sees_all};
 use crate::registry;
 
 /// How many jobs of the server that no longer run are listed for each kind. The older ones are still found by name.
@@ -227,7 +227,7 @@ impl Query<'_, '_> {
         let stated = self.stated_in(&graph, is_stated)?.into_iter();
         let mut jobs = Vec::from_iter(stated.map(|job| Listed::stated(job, name, graph.now())));
         if self.wants_kind(kinds::INDEX) {
-            jobs.extend(self.index_builds(&graph, name));
+            jobs.extend(self.index_builds(&graph, name)?);
         }
         if self.wants_kind(kinds::IMPORT) && may_read(self.context, true).is_ok() {
             jobs.extend(self.imports(&graph, name)?);
@@ -235,28 +235,33 @@ impl Query<'_, '_> {
         Ok(jobs)
     }
 
-    fn index_builds(&self, graph: &Arc<Graph>, name: &str) -> impl Iterator<Item = Listed> {
-        let trouble = self.database.index_trouble(graph);
+    fn index_builds(&self, graph: &Arc<Graph>, name: &str) -> Result<Vec<Listed>, GraphError> {
+        let (trouble, mut jobs) = (self.database.index_trouble(graph), Vec::new());
         let builds = self.context.read.index_builds().into_iter();
-        builds
-            .filter(|index| self.wants_name(&index.name))
-            .map(move |index| {
-                let error = index.failure.or_else(|| trouble.clone());
-                Listed {
-                    kind: kinds::INDEX.to_owned(),
-                    graph: name.to_owned(),
-                    name: index.name.to_string(),
-                    state: if error.is_some() {
-                        "stalled"
-                    } else {
-                        "running"
-                    },
-                    subject: index.name.to_string(),
-                    percent: Some(index.done * 100.0),
-                    error,
-                    ..Listed::default()
-                }
-            })
+        for index in builds.filter(|index| self.wants_name(&index.name)) {
+            let error = index.failure.or_else(|| trouble.clone());
+            let caller = self.context.caller;
+            let commit = graph.commit_header(index.created)?;
+            let commit =
+                commit.filter(|commit| commit.actor == caller.actor || sees_all(self.context));
+            jobs.push(Listed {
+                kind: kinds::INDEX.to_owned(),
+                graph: name.to_owned(),
+                name: index.name.to_string(),
+                state: if error.is_some() {
+                    "stalled"
+                } else {
+                    "running"
+                },
+                subject: index.name.to_string(),
+                actor: commit.as_ref().map(|commit| commit.actor.to_string()),
+                started: commit.map(|commit| commit.time),
+                percent: Some(index.done * 100.0),
+                error,
+                ..Listed::default()
+            });
+        }
+        Ok(jobs)
     }
 
     /// The imports, as the commits that the caller sees describe them.

@@ -69,7 +69,7 @@ impl Deref for Api {
 }
 
 /// What stands between an id and the member of the cluster that it is known to.
-const MEMBER_MARK: char = '@';
+pub const MEMBER_MARK: char = '@';
 
 /// The member that has what an id stands for, if it is one of a cluster.
 pub fn member_of(id: &str) -> Option<MemberId> {

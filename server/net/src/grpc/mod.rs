@@ -27,6 +27,7 @@ mod opaque;
 mod page;
 mod relay;
 mod responses;
+pub(crate) mod running;
 mod service;
 mod services;
 mod status;

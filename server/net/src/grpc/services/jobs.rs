@@ -1,13 +1,12 @@
 //! `Jobs`: the rows of `job.list`, and the transactions that run.
 //!
-//! The id of a transaction is `transaction:<id>`. That of any other job is `<kind>:<graph>:<name>`.
+//! The id of a transaction is `transaction:<id>`, with `@<member>` in a cluster. That of any other job is `<kind>:<graph>:<name>`.
 
 use std::sync::Arc;
 
 use retrograph_engine::{Output, Parameters};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
-use retrograph_graph::value::temporal::DateTime;
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_server::Jobs;
 use retrograph_proto::v1::{JobKind, JobState};
@@ -17,11 +16,11 @@ use tonic::{Code, Request, Response, Status};
 use super::schema::text;
 use super::time::given;
 use crate::failures;
-use crate::grpc::api::Api;
+use crate::grpc::api::{Api, MEMBER_MARK};
 use crate::grpc::caller::Call;
 use crate::grpc::responses::RequestStream;
-use crate::grpc::{elements, page, status, transaction_options};
-use crate::target::{Terms, instant_of};
+use crate::grpc::{elements, page, running, status};
+use crate::target::Terms;
 
 /// The graph on which the jobs of the server are asked for. Every member has it, and every user may open it.
 const SYSTEM: &str = "system";
@@ -140,10 +139,8 @@ impl Api {
             }
         };
         let mut jobs = Vec::new();
-        if kinds.contains(&JobKind::Transaction)
-            && let Some(any) = graphs.first()
-        {
-            let running = self.running_transactions(call, any)?;
+        if kinds.contains(&JobKind::Transaction) {
+            let running = running::list(&self.shared, &call.session.caller)?;
             let wanted = running
                 .into_iter()
                 .filter(|job| !is_named || job.graph == graph);
@@ -189,30 +186,6 @@ impl Api {
         Ok(rows.iter().map(|row| job_of(row)).collect())
     }
 
-    fn running_transactions(&self, call: &Call, graph: &str) -> Result<Vec<v1::Job>, Status> {
-        let (target, options) = self.target(call, graph, read_only())?;
-        let statement = "SHOW TRANSACTIONS YIELD transactionId, database, username, currentQuery, startTime, \
-                         status";
-        let rows = self.rows(&target, &options, statement, &Parameters::new())?;
-        let job = |row: Vec<Output>| v1::Job {
-            job_id: format!("transaction:{}", text(&row, 0)),
-            kind: JobKind::Transaction.into(),
-            state: match &*text(&row, 5) {
-                "Terminated" => JobState::Ending.into(),
-                _ => JobState::Running.into(),
-            },
-            graph: graph_of(&text(&row, 1)),
-            subject: text(&row, 3),
-            user: text(&row, 2),
-            started: DateTime::parse(&text(&row, 4))
-                .ok()
-                .and_then(|time| instant_of(&time).ok())
-                .map(transaction_options::timestamp),
-            ..v1::Job::default()
-        };
-        Ok(rows.into_iter().map(job).collect())
-    }
-
     pub(crate) fn job(&self, call: &Call, id: &str) -> Result<v1::Job, Status> {
         let JobId {
             kind,
@@ -222,8 +195,12 @@ impl Api {
         } = JobId::parse(id)?;
         let found = match kind {
             JobKind::Transaction => {
+                // An id without a member is that of `SHOW TRANSACTIONS` on this member.
+                let here = format!("{id}{MEMBER_MARK}{}", self.shared.database.member_id());
                 let running = self.jobs(call, "", &[kind])?;
-                running.into_iter().find(|job| job.job_id == id)
+                running
+                    .into_iter()
+                    .find(|job| job.job_id == id || job.job_id == here)
             }
             _ => self.listed(call, graph, &[kind_name], Some(name))?.pop(),
         };
@@ -236,12 +213,6 @@ fn read_only() -> Terms {
         is_read_only: true,
         ..Terms::default()
     }
-}
-
-/// The graph of a database, without an instant.
-fn graph_of(database: &str) -> String {
-    let (graph, _) = database.split_once('@').unwrap_or((database, ""));
-    graph.to_owned()
 }
 
 #[tonic::async_trait]
@@ -309,16 +280,9 @@ impl Jobs for Api {
             let JobId {
                 kind, graph, name, ..
             } = JobId::parse(&id)?;
-            let graph = if kind == JobKind::Server {
-                graph
-            } else {
-                &job.graph
-            };
-            let (target, options) = api.target(&call, graph, Terms::default())?;
             let (statement, parameters) = match kind {
                 JobKind::Transaction => {
-                    let parameters = [("id".to_owned(), Value::string(name))].into();
-                    ("TERMINATE TRANSACTIONS $id".to_owned(), parameters)
+                    return running::terminate(&api.shared, &call.session.caller, name, &job.graph);
                 }
                 JobKind::IndexBuild => {
                     let name = name.replace('`', "``");
@@ -329,13 +293,9 @@ impl Jobs for Api {
                     given([("id", id.as_str().into())]),
                 ),
             };
-            let rows = api.rows(&target, &options, &statement, &parameters)?;
-            let is_gone = kind == JobKind::Transaction
-                && rows.first().is_none_or(|row| text(row, 1).is_empty());
-            match is_gone {
-                true => Err(not_found(&id)),
-                false => Ok(()),
-            }
+            let (target, options) = api.target(&call, graph, Terms::default())?;
+            api.rows(&target, &options, &statement, &parameters)
+                .map(drop)
         });
         cancelled.await?;
         Ok(Response::new(v1::CancelJobResponse {}))
