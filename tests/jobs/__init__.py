@@ -1,0 +1,1 @@
+"""Checks the registry of jobs on a cluster: make jobs"""
