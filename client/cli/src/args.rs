@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use clap::builder::TypedValueParser;
 use clap::{Parser, Subcommand};
 
 use crate::commands::audit::AuditArguments;

@@ -1,6 +1,5 @@
 //! A ledger that a server publishes, read over HTTP.
 
-use std::io::Write as _;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::UNIX_EPOCH;

@@ -10,7 +10,6 @@ use retrograph_engine::{
 };
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
-use retrograph_ingest::Source;
 use retrograph_server::{Database, DatabaseError, MemberIdentity, Receipt, Wanted};
 
 use crate::conversation::{Conversation, ListedGraph, Names, Origin, Proof, Ran, parameter};

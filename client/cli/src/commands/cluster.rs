@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use clap::Subcommand;
-use clap::builder::TypedValueParser;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
 use retrograph_members::{AskError, Authority, Credentials};
 use retrograph_raft::MemberId;

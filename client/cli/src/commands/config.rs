@@ -4,7 +4,6 @@ use std::io::Write;
 use std::path::Path;
 
 use clap::Subcommand;
-use clap::builder::TypedValueParser;
 use retrograph_config::Origin;
 use retrograph_daemon::check::surroundings;
 

@@ -1,7 +1,6 @@
 //! `retrograph graph`: make, fork, rename, drop and list graphs.
 
 use clap::Subcommand;
-use clap::builder::TypedValueParser;
 
 use crate::conversation::print_graphs;
 use crate::failure::Failure;

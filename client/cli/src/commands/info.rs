@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use clap::builder::TypedValueParser;
 use retrograph_engine::{Collected, Output, Parameters, RunOptions};
 use retrograph_graph::Graph;
 use retrograph_graph::ids::Version;

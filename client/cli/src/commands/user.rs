@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Subcommand;
-use clap::builder::TypedValueParser;
 use retrograph_cluster::PasswordReset;
 use retrograph_daemon::actor;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};

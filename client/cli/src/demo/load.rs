@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use retrograph_demo::{Case, CaseCommit, Change, NAME, NodeKey, Properties, RelationshipKey, Size};
 use retrograph_graph::commit::{CommitInfo, JobStep};
 use retrograph_graph::encoding::varint::{Reader, put_u64};
 use retrograph_graph::ids::{KeyId, NodeId, RelationshipId, Version};
@@ -17,8 +18,6 @@ use retrograph_graph::{
 };
 use retrograph_server::{Database, DatabaseError};
 
-use super::case::{Case, NAME, Size};
-use super::change::{CaseCommit, Change, NodeKey, Properties, RelationshipKey};
 use crate::failure::{Failure, chain};
 use crate::interrupt::interruptible;
 use crate::progress::Progress;

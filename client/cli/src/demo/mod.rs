@@ -1,28 +1,22 @@
 //! `retrograph demo`: generates the case "harbor", loads it, and takes a guided tour.
 
 mod all;
-mod calendar;
-mod case;
-mod change;
-mod dice;
 mod load;
-mod names;
 mod policy;
 mod privacy;
 mod proof;
 #[cfg(feature = "psi")]
 mod psi;
-mod story;
 mod tour;
 
 use std::path::Path;
 
 use clap::Args;
+use retrograph_demo::Size;
 
 use crate::failure::Failure;
 use crate::session::open_or_create;
 
-pub use case::Size;
 pub use load::load;
 
 /// `retrograph demo`

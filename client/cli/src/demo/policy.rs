@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
+use retrograph_demo::NAME;
 use retrograph_server::Database;
 
-use super::case::NAME;
 use super::tour::{show, write_statement, write_table};
 use crate::failure::Failure;
 use crate::policy::Sandbox;

@@ -2,11 +2,11 @@
 
 use std::io::Write;
 
+use retrograph_demo::NAME;
 use retrograph_engine::{Collected, Output, Parameters, RunOptions};
 use retrograph_graph::value::Value;
 use retrograph_server::Database;
 
-use super::case::NAME;
 use super::tour::{show, write_statement, write_table};
 use crate::failure::Failure;
 use crate::policy::Sandbox;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_daemon::actor;
+use retrograph_demo::NAME;
 use retrograph_engine::Collected;
 use retrograph_engine::{Control, QueryError, RowSink, Summary, Views};
 use retrograph_graph::Graph;
@@ -12,7 +13,6 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_server::Database;
 
-use super::case::NAME;
 use super::load::Loaded;
 use super::proof;
 use crate::conversation::{Conversation, Origin};
@@ -230,7 +230,7 @@ fn introduce(session: &Session, loaded: &Loaded, out: &mut Vec<u8>) -> Result<()
         let count = type_id.map_or(Ok(0), |id| read.count_relationships(Some(id)))?;
         parts.push(terminal::count(count, noun));
     }
-    parts.push(format!("{} days", super::calendar::DAYS));
+    parts.push(format!("{} days", retrograph_demo::DAYS));
     parts.push(terminal::count(loaded.version.0, "commit"));
     let took = match loaded.took {
         Some(took) => format!("loaded in {}", terminal::duration(took)),

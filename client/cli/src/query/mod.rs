@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::TypedValueParser;
 use retrograph_cypher::split_statements;
 use retrograph_daemon::{actor, read_csv_from};
 use retrograph_graph::value::Value;

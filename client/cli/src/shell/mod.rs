@@ -11,7 +11,6 @@ use std::io::{BufRead, IsTerminal};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use clap::builder::TypedValueParser;
 use retrograph_cypher::{Concealed, split_statements};
 use retrograph_daemon::{actor, read_csv_from};
 use retrograph_engine::Output;

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::TypedValueParser;
 use clap::{Args, Subcommand};
 use retrograph_config::parse_duration;
 use retrograph_engine::AsOf;

@@ -1,7 +1,6 @@
 //! `retrograph diff`: what differs between two moments.
 
 use clap::Args;
-use clap::builder::TypedValueParser;
 
 use crate::failure::Failure;
 use crate::options::ServerArguments;

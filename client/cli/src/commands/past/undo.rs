@@ -1,7 +1,6 @@
 //! `retrograph undo`: takes back a commit, or restores an element.
 
 use clap::Args;
-use clap::builder::TypedValueParser;
 
 use crate::failure::{Failure, Kind};
 use crate::options::ServerArguments;

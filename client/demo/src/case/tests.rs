@@ -6,8 +6,8 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
 use super::{Case, Size};
-use crate::demo::calendar::{DAYS, OPENING, day, instant};
-use crate::demo::change::{CaseCommit, Change, NodeKey, Properties, RelationshipKey};
+use crate::calendar::{DAYS, OPENING, day, instant};
+use crate::change::{CaseCommit, Change, NodeKey, Properties, RelationshipKey};
 
 /// Properties as text.
 type Texts = BTreeMap<&'static str, String>;

@@ -16,6 +16,7 @@ pub type Properties = Vec<(&'static str, Value)>;
 
 /// One change of the graph.
 #[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "the variants say what their fields are")]
 pub enum Change {
     /// Makes a property unique among the nodes of a label. Stands alone in its commit.
     Unique {

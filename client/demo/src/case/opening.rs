@@ -1,10 +1,10 @@
 //! The opening: extracts of registers.
 
 use super::Case;
-use crate::demo::calendar::{OPENING, calendar_date, date, instant};
-use crate::demo::change::{CaseCommit, Change};
-use crate::demo::names;
-use crate::demo::story::{self, Owner};
+use crate::calendar::{OPENING, calendar_date, date, instant};
+use crate::change::{CaseCommit, Change};
+use crate::names;
+use crate::story::{self, Owner};
 
 impl Case {
     pub(super) fn open(&mut self) -> Vec<CaseCommit> {

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use retrograph_graph::value::Value;
 
 use super::{Case, Duplicate};
-use crate::demo::calendar::{at, date, instant, is_weekend};
-use crate::demo::change::{CaseCommit, Change, NodeKey};
-use crate::demo::dice::Dice;
-use crate::demo::{names, story};
+use crate::calendar::{at, date, instant, is_weekend};
+use crate::change::{CaseCommit, Change, NodeKey};
+use crate::dice::Dice;
+use crate::{names, story};
 
 /// How many payments and sightings analysts look back at.
 const LOOK_BACK: usize = 200;
