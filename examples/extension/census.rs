@@ -82,7 +82,7 @@ fn take(call: &Call<'_, '_>, jobs: &JobKind) -> Result<Census, QueryError> {
         graph: Some(&name),
         subject: &format!("version {}", version.0),
         actor: Some(&caller.actor),
-        // The job and the statement end together, whichever of them is cancelled.
+        // This token is also cancelled when the statement is terminated.
         cancel: (call.context.ending)().cancel.unwrap_or_default(),
         is_routine: false,
     });

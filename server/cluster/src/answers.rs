@@ -278,7 +278,7 @@ impl Cluster {
         let mut leaving = Vec::new();
         let holders = self.database.holders().map_err(|error| chain(&error))?;
         let holders = holders.get(&*order.graph);
-        let (up, voters) = (self.probe()?, self.voters().remove(&*order.graph));
+        let (up, voters) = (self.probe()?, self.voters_of(&order.graph));
         let is_voter = |id: &MemberId| voters.as_ref().is_none_or(|voters| voters.contains(id));
         let down: Vec<_> = wanted
             .iter()

@@ -69,6 +69,15 @@ impl Cluster {
         voters
     }
 
+    /// The voters of one graph. If all its holders are down, these are the voters that one of them named last.
+    pub(crate) fn voters_of(&self, graph: &str) -> Option<Members> {
+        self.voters().remove(graph).or_else(|| {
+            let heard = self.heard.lock();
+            let ids = heard.values().find_map(|it| it.status.voters.get(graph))?;
+            Some(ids.iter().copied().map(MemberId).collect())
+        })
+    }
+
     /// Refuses to remove a member if a graph that has a majority now would have none afterwards.
     pub(crate) fn check_removal(&self, member: MemberId) -> Result<(), String> {
         let up = self.probe()?;
@@ -155,12 +164,9 @@ impl Cluster {
             .map_err(|error| chain(&error))?;
         self.probe()?;
         let holders = self.database.holders().map_err(|error| chain(&error))?;
-        let mut voters = self.voters();
-        // A member does not list a graph that has the voters of `system`.
-        let mut staying = voters
-            .remove(graph)
-            .or_else(|| voters.remove(SYSTEM))
-            .unwrap_or_default();
+        let mut staying = self.voters_of(graph).ok_or_else(|| {
+            format!("no member with a copy of graph `{graph}` is up; start one, and cancel the move then")
+        })?;
         if holders.get(graph) == Some(&staying) {
             return Err(format!(
                 "graph `{graph}` is not being moved; it is on members {}",

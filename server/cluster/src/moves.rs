@@ -13,7 +13,7 @@ use retrograph_runtime::{Schedule, Task};
 use retrograph_server::{DurableJob, JobState, JobStep};
 
 use crate::guards::listed;
-use crate::{Cluster, PERIOD, SYSTEM};
+use crate::{Cluster, PERIOD};
 
 const KIND: &str = "move";
 
@@ -83,19 +83,14 @@ impl Cluster {
         jobs.into_iter().map(with_graph).collect()
     }
 
-    /// Records how a move stands. With an `end`, the move has ended in that way.
-    fn record_move(
-        &self,
-        (name, actor): (&str, &str),
-        graph: &str,
-        end: Option<(JobState, &str)>,
-    ) -> Result<(), String> {
-        let [mut holders, mut voters] = self.placements()?;
-        let wanted = holders.remove(graph).unwrap_or_default();
-        // A member does not list a graph that has the voters of `system`.
-        let voters = voters.remove(graph).or_else(|| voters.remove(SYSTEM));
-        let voters = voters.unwrap_or_default();
-        let job = DurableJob {
+    /// Records how far an unfinished move has come.
+    fn record_move(&self, name: &str, actor: &str, graph: &str) -> Result<(), String> {
+        let mut holders = self.database.holders().map_err(|error| chain(&error))?;
+        let (wanted, voters) = (
+            holders.remove(graph).unwrap_or_default(),
+            self.voters_of(graph).unwrap_or_default(),
+        );
+        self.record(&DurableJob {
             kind: KIND,
             name,
             graph,
@@ -105,16 +100,31 @@ impl Cluster {
                 voters.intersection(&wanted).count() as u64,
                 voters.union(&wanted).count() as u64,
             ),
-            state: match end {
-                Some((state, _)) => state,
-                None if voters == wanted => JobState::Complete,
-                None => JobState::Unfinished,
+            state: if voters == wanted {
+                JobState::Complete
+            } else {
+                JobState::Unfinished
             },
-            remark: end.map(|(_, remark)| remark),
-        };
-        self.database
-            .record_job(&job)
-            .map_err(|error| chain(&error))
+            remark: None,
+        })
+    }
+
+    /// Records that a move ends before it is complete.
+    fn end_move(&self, last: &JobStep, state: JobState, remark: &str) -> Result<(), String> {
+        self.record(&DurableJob {
+            kind: KIND,
+            name: &last.job,
+            graph: last.graph.as_deref().unwrap_or_default(),
+            subject: &last.subject,
+            actor: &last.actor,
+            progress: (last.done, last.total.unwrap_or_default()),
+            state,
+            remark: Some(remark),
+        })
+    }
+
+    fn record(&self, job: &DurableJob<'_>) -> Result<(), String> {
+        self.database.record_job(job).map_err(|error| chain(&error))
     }
 
     /// Records the move that has just been ordered. It cancels an earlier move of the graph that is not complete.
@@ -122,11 +132,7 @@ impl Cluster {
         let (graph, by) = (self.database.graph_name(graph), format!("by {actor}"));
         for (job, moved) in self.moves()? {
             if moved.as_ref() == Some(&graph) {
-                self.record_move(
-                    (&job.job, &job.actor),
-                    &graph,
-                    Some((JobState::Cancelled, &by)),
-                )?;
+                self.end_move(&job, JobState::Cancelled, &by)?;
             }
         }
         let group = self
@@ -134,21 +140,17 @@ impl Cluster {
             .group_named(&graph)
             .map_err(|error| chain(&error))?;
         let name = format!("{}-{}", group.0, self.database.system_graph().latest().0);
-        self.record_move((&name, actor), &graph, None)
+        self.record_move(&name, actor, &graph)
     }
 
     fn follow_moves(&self) -> Result<(), String> {
         // An order changes the holders first. Until it has ended the earlier move, that move would seem to be complete.
         let _no_order = self.ordering_move.lock();
         for (job, graph) in self.moves()? {
-            let end = graph
-                .is_none()
-                .then_some((JobState::Failed, "the graph was dropped"));
-            self.record_move(
-                (&job.job, &job.actor),
-                graph.as_deref().unwrap_or_default(),
-                end,
-            )?;
+            match graph {
+                Some(graph) => self.record_move(&job.job, &job.actor, &graph)?,
+                None => self.end_move(&job, JobState::Failed, "the graph was dropped")?,
+            }
         }
         Ok(())
     }

@@ -165,7 +165,7 @@ settings! {
 
     /// Memory for what is kept at hand of all graphs, beside that of queries.
     ["caches"] caches: Caches {
-        /// Cached pages: arrays of what is read often. Not set: a quarter of the memory that the machine or its
+        /// Read images: arrays of what is read often. Not set: a quarter of the memory that the machine or its
         /// control group has; 0: none are kept.
         image_bytes_max: Option<Bytes>;
         /// Blocks of files of rows. Not set: a sixteenth.

@@ -17,12 +17,12 @@ const READING: &[&str] = &[
     "psi.checklist", "psi.offers", "psi.receipt", "psi.runs",
     "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
     "graph.blame", "graph.blameCandidates", "graph.changes", "graph.commitReceipt", "graph.commits",
-    "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "job.list", "job.manifest", "graph.manifest",
+    "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
     "graph.proveProperty", "graph.proveRow", "graph.receipt", "graph.receiptKey", "graph.receiptKeyNotes", "graph.receiptPolicies",
     "graph.receiptToken", "graph.receipts", "graph.recordStep", "graph.replay", "graph.residency", "graph.retention", "graph.retentionCuts",
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",
     "role.list", "role.members", "server.load", "server.slowQueries", "tenant.list", "user.current", "user.grants", "user.list",
-    "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",
+    "job.list", "job.manifest", "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",
     "release.list", "access.export", "usage.forecast", "usage.gaps", "usage.hintEffect", "usage.hints", "usage.jobs", "usage.movements",
     "usage.records", "usage.totals", "usage.why",
 ];
@@ -170,6 +170,7 @@ fn a_reader_is_refused_all_that_needs_more_and_told_of_no_other_tenant() {
         let is_own_business = [
             "user.changePassword",
             "graph.cancelJob",
+            "job.cancel",
             "privacy.appeal",
             "psi.begin",
             "psi.finish",

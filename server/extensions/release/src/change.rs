@@ -272,7 +272,7 @@ impl Operator<'_, '_> {
                     .await_index(None, Duration::from_millis(100))
                     .map_err(failed)?
                 {
-                    (self.context.check)(0)?;
+                    self.check_running()?;
                 }
                 let mut builds = target
                     .graph

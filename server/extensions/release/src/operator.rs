@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use retrograph_approvals::FlagSetting;
+use retrograph_engine::CancelToken;
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::{
     Authorizer, Origin, QueryError, Refusal, RequiredPrivileges, Restriction, Rights, RunOptions,
@@ -25,6 +26,8 @@ pub(crate) struct Operator<'a, 'c> {
     /// The users, unless nobody logs in.
     pub directory: Option<&'a Arc<Directory>>,
     pub context: &'a CallContext<'c>,
+    /// Ends the call's statements, when the call or its job is cancelled.
+    pub cancel: CancelToken,
 }
 
 /// A graph that this member leads.
@@ -39,6 +42,15 @@ pub(crate) struct Target {
 pub(crate) type Recorded = (Release, Version);
 
 impl Operator<'_, '_> {
+    /// Fails if the call or its job was cancelled, or the call has run too long.
+    pub(crate) fn check_running(&self) -> Result<(), QueryError> {
+        (self.context.check)(0)?;
+        match self.cancel.is_cancelled() {
+            true => Err(QueryError::Cancelled),
+            false => Ok(()),
+        }
+    }
+
     /// Who is recorded with a commit.
     pub(crate) fn author(&self, activity: String) -> CommitInfo {
         let caller = self.context.caller;
@@ -167,7 +179,7 @@ impl Operator<'_, '_> {
     /// The options of a statement that is cancelled together with this call.
     pub(crate) fn options(&self, target: &Target) -> RunOptions {
         RunOptions {
-            cancel: (self.context.ending)().cancel,
+            cancel: Some(self.cancel.clone()),
             origin: Origin {
                 database: Some(Arc::clone(&target.name)),
                 ..self.context.caller.origin.clone()

@@ -48,6 +48,7 @@ pub(crate) fn register(registry: &Registry<'_>) {
             let operator = Operator {
                 database: call.database,
                 directory: directory.as_ref(),
+                cancel: (call.context.ending)().cancel.unwrap_or_default(),
                 context: call.context,
             };
             body(&operator, &call.arguments)
@@ -187,7 +188,7 @@ fn take_step(
         graph: Some(&name),
         subject: procedure,
         actor: Some(&operator.context.caller.actor),
-        cancel: (operator.context.ending)().cancel.unwrap_or_default(),
+        cancel: operator.cancel.clone(),
         is_routine: false,
     });
     let taken = step(operator, &name, group, arguments);

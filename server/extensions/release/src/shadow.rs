@@ -152,7 +152,7 @@ impl Operator<'_, '_> {
             },
         );
         for (turn, request) in traffic.requests.iter().enumerate() {
-            (self.context.check)(0)?;
+            self.check_running()?;
             let (user, first) = (users.get(&request.opening.principal), turn % 2);
             let named = request
                 .database
@@ -198,7 +198,7 @@ impl Operator<'_, '_> {
             }
         }
         // A request that was cancelled with this call is no finding.
-        (self.context.check)(0)?;
+        self.check_running()?;
         Ok(tally)
     }
 

@@ -10,7 +10,7 @@ use retrograph_graph::value::Value;
 use retrograph_proto::v1;
 use retrograph_proto::v1::jobs_server::Jobs;
 use retrograph_proto::v1::{JobKind, JobState};
-use retrograph_server::job_kinds;
+use retrograph_server::{Leader, job_kinds};
 use tonic::{Code, Request, Response, Status};
 
 use super::schema::text;
@@ -135,6 +135,10 @@ impl Api {
                 let held = held.map_err(|error| status::of(&failures::of_database(&error)))?;
                 let mut graphs = self.graphs_of(call)?;
                 graphs.retain(|name| held.iter().any(|held| held.name == *name));
+                // A graph without a leader cannot be read, and must not hold up the list of the others.
+                let leaders = self.shared.database.leaders();
+                let is_member = self.shared.cluster.is_some();
+                graphs.retain(|name| !is_member || leaders.get(name) != Some(&Leader::Unknown));
                 graphs
             }
         };
