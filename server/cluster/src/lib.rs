@@ -410,7 +410,7 @@ impl Cluster {
     }
 
     /// Whether a member did not answer when it was last asked, or is none. One that was not asked yet is neither up nor down.
-    pub(crate) fn is_down(&self, member: MemberId) -> bool {
+    pub fn is_down(&self, member: MemberId) -> bool {
         let is_silent = self.silent.lock().contains(&member);
         is_silent || !self.is_up(member) && self.peer(member).is_err()
     }

@@ -136,9 +136,14 @@ impl Api {
                 let mut graphs = self.graphs_of(call)?;
                 graphs.retain(|name| held.iter().any(|held| held.name == *name));
                 // A graph without a leader cannot be read, and must not hold up the list of the others.
-                let leaders = self.shared.database.leaders();
-                let is_member = self.shared.cluster.is_some();
-                graphs.retain(|name| !is_member || leaders.get(name) != Some(&Leader::Unknown));
+                if let Some(cluster) = &self.shared.cluster {
+                    let leaders = self.shared.database.leaders();
+                    graphs.retain(|name| match leaders.get(name) {
+                        Some(Leader::Unknown) => false,
+                        Some(Leader::Elsewhere(leader)) => !cluster.is_down(*leader),
+                        Some(Leader::Here) | None => true,
+                    });
+                }
                 graphs
             }
         };
