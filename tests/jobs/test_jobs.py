@@ -442,7 +442,7 @@ def test_a_move_of_a_graph(cluster, leader):
     holder.stop()
     try:
         wait_for("the move to be accepted", is_ordered)
-        job = other.find("move", "moved")
+        job = other.find("move", "moved", state="stalled")
         other.run(f"job cancel {job}")
         other.assert_cancelled(job)
     finally:
@@ -451,3 +451,18 @@ def test_a_move_of_a_graph(cluster, leader):
     assert_equal(places()[0], [holder.number])
     wait_for("the graph to have only its earlier copy", lambda: places()[1] == [holder.number])
     assert_equal(cluster.ask(holder, "MATCH (n) RETURN count(n)", "moved"), [[1]])
+
+
+def test_a_manifest_is_followed_through_the_loss_of_the_leader(cluster, starter, other, leader):
+    with starter.start(f"backup create {starter.program.url('followed-backup')}") as backing_up:
+        job = other.find("backup", "system", backing_up)
+        assert_equal(other.await_shown(job, "running")["member"], starter.member.number)
+        with other.start(f"job manifest {job}") as following:
+            following.await_output(r'"step":1\D.*\n')
+            leader.member.kill()
+            leader.member.start()
+            cluster.await_members()
+            other.run(f"job cancel {job}")
+            following.assert_succeeds()
+    whole = verify(starter.program, following.log)
+    assert whole.returncode == 0 and "is cancelled" in whole.stderr, whole

@@ -79,7 +79,7 @@ cfg_select! {
 #[derive(Debug, Subcommand)]
 pub enum AnyAction {
     #[command(external_subcommand)]
-    Any(Vec<std::ffi::OsString>),
+    Any(Vec<String>),
 }
 
 /// The arguments of a command that this program was built without.
@@ -87,7 +87,7 @@ pub enum AnyAction {
 #[derive(Debug, clap::Args)]
 pub struct AnyArguments {
     #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
-    arguments: Vec<std::ffi::OsString>,
+    arguments: Vec<String>,
 }
 
 /// Where data is when neither the command line nor the environment says so.

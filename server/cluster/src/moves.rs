@@ -45,7 +45,7 @@ pub(crate) fn start(cluster: &Cluster) -> io::Result<Task> {
             return Ok(());
         };
         // Finding the unfinished moves reads the ledger, so that is done only after a change.
-        let now = Some(cluster.placements()?);
+        let now = Some((cluster.placements()?, cluster.silent.lock().clone()));
         if now != seen {
             cluster.follow_moves()?;
             seen = now;
@@ -61,15 +61,12 @@ impl Cluster {
         Ok([holders, self.voters()])
     }
 
-    /// The present name of the graph of a move, unless the graph was dropped. The name of the job begins with the graph's group.
+    /// The present name of the graph of a move, unless the graph was dropped.
     fn moved_graph(&self, job: &JobStep) -> Result<Option<Arc<str>>, String> {
-        let group = job
-            .job
-            .split('-')
-            .next()
-            .and_then(|group| group.parse().ok());
         let graphs = self.database.graphs().map_err(|error| chain(&error))?;
-        let found = graphs.into_iter().find(|info| Some(info.group) == group);
+        let found = graphs
+            .into_iter()
+            .find(|info| Some(info.group) == job.group);
         Ok(found.map(|info| info.name))
     }
 
@@ -90,10 +87,25 @@ impl Cluster {
             holders.remove(graph).unwrap_or_default(),
             self.voters_of(graph).unwrap_or_default(),
         );
+        let group = self
+            .database
+            .group_named(graph)
+            .map_err(|error| chain(&error))?;
+        let mut down = Vec::from_iter(voters.union(&wanted));
+        down.retain(|member| **member != self.member && self.is_down(**member));
+        // A move goes on without the members that leave, as long as most of the voters are up.
+        let has_majority =
+            down.iter().filter(|member| voters.contains(member)).count() * 2 < voters.len();
+        down.retain(|member| !has_majority || !voters.contains(member));
+        let obstacle = format!(
+            "it waits for members that are down: {}",
+            listed(down.iter().copied())
+        );
         self.record(&DurableJob {
             kind: KIND,
             name,
             graph,
+            group: group.0,
             subject: &format!("to members {}", listed(&wanted)),
             actor,
             progress: (
@@ -105,7 +117,7 @@ impl Cluster {
             } else {
                 JobState::Unfinished
             },
-            remark: None,
+            remark: (voters != wanted && !down.is_empty()).then_some(&obstacle),
         })
     }
 
@@ -115,6 +127,7 @@ impl Cluster {
             kind: KIND,
             name: &last.job,
             graph: last.graph.as_deref().unwrap_or_default(),
+            group: last.group.unwrap_or_default(),
             subject: &last.subject,
             actor: &last.actor,
             progress: (last.done, last.total.unwrap_or_default()),
@@ -130,10 +143,17 @@ impl Cluster {
     /// Records the move that has just been ordered. It cancels an earlier move of the graph that is not complete.
     pub(crate) fn record_new_move(&self, graph: &str, actor: &str) -> Result<(), String> {
         let (graph, by) = (self.database.graph_name(graph), format!("by {actor}"));
+        let mut has_cancelled = false;
         for (job, moved) in self.moves()? {
             if moved.as_ref() == Some(&graph) {
+                has_cancelled = true;
                 self.end_move(&job, JobState::Cancelled, &by)?;
             }
+        }
+        let [mut holders, _] = self.placements()?;
+        // An order that leaves the graph where it is only cancels.
+        if has_cancelled && holders.remove(&graph) == self.voters_of(&graph) {
+            return Ok(());
         }
         let group = self
             .database

@@ -10,6 +10,7 @@ use retrograph_admission::{Admission, SlowLog};
 use retrograph_cluster::{Cluster, troubles};
 use retrograph_extension::{Environment, Extension, Host, Members, Serving};
 use retrograph_identity::DirectoryError;
+use retrograph_ingest::Consumed;
 use retrograph_server::Database;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
@@ -368,6 +369,9 @@ impl Server {
             host,
             traces,
             cluster: options.cluster,
+        });
+        shared.database.read_import_steps_by(|step| {
+            Consumed::of(step).is_some_and(|it| !it.is_complete && !it.is_removal)
         });
         let connections = Connections::new(options.connections_max);
         for procedure in overview::procedures(&shared.turns) {

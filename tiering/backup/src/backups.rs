@@ -268,15 +268,27 @@ impl Backups {
     }
 
     /// Lists a failure of the service, which may come before any job begins. It takes the place of an equal one.
-    pub(crate) fn list_failure(&self, kind: &'static str, url: &str, reason: String) {
+    /// A new failure of the scheduled backup is also a failed job.
+    pub(crate) fn list_failure(&self, kind: &'static str, url: &str, reason: &str) {
         let shown = BackupJob {
-            outcome: Some(Err(reason)),
+            outcome: Some(Err(reason.to_owned())),
             ..begun(kind, url)
         };
         let mut jobs = self.jobs.lock();
+        let before = jobs.len();
         jobs.retain(|it| {
             (it.shown.kind, &it.shown.url, &it.shown.outcome) != (kind, &shown.url, &shown.outcome)
         });
+        if kind == self.backing_up.name && jobs.len() == before {
+            let start = JobStart {
+                subject: &shown.url,
+                ..JobStart::default()
+            };
+            self.backing_up
+                .kind
+                .begin(start)
+                .end(Err::<&str, _>(reason));
+        }
         jobs.push_back(Listed {
             job: Arc::default(),
             shown,

@@ -254,7 +254,7 @@ impl Connection {
         self.repository = None;
         self.status.state.lock().failures += 1;
         self.backups
-            .list_failure(self.kind, &self.status.schedule.url, cause.clone());
+            .list_failure(self.kind, &self.status.schedule.url, &cause);
         if !std::mem::replace(&mut self.has_failed, true) {
             error!(cause, "{} has failed, and is tried again", self.work);
         }

@@ -1,6 +1,7 @@
 //! `retrograph job`: the long work of a server.
 
 use std::io::Write as _;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -9,17 +10,20 @@ use retrograph_engine::Output;
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
-use serde_json::Value as Json;
+use retrograph_heads::SignedHead;
 
 use crate::failure::{Failure, Kind};
-use crate::manifest::{self, Manifest, ManifestForm, signed_head};
+use crate::manifest::{self, Manifest, ManifestForm, Proven, signed_head};
 use crate::moment::format_instant;
 use crate::options::ServerArguments;
 use crate::output::{Format, Printer};
 use crate::progress::Progress;
 use crate::query::{QueryArguments, rows};
-use crate::remote::{Connection, Place};
+use crate::remote::{Connection, Place, failure};
 use crate::{query, terminal};
+
+/// How often the stream of a manifest is opened again without a new step.
+const ATTEMPTS_MAX: u32 = 20;
 
 /// How often a job is looked at that is watched.
 const PERIOD: Duration = Duration::from_millis(500);
@@ -27,7 +31,7 @@ const PERIOD: Duration = Duration::from_millis(500);
 /// `retrograph job …`
 #[derive(Debug, Subcommand)]
 pub enum JobAction {
-    /// List transactions that run, indexes that are being built, imports, exports, long queries and verifications
+    /// List the long work of all members: imports, backups, erasures, index builds, transactions and so on
     #[command(after_help = "Example: retrograph job list harbor")]
     List {
         /// The graph [default: all]
@@ -167,42 +171,104 @@ fn verify(place: &Place, graph: &str, job: &str) -> Result<(), Failure> {
     ended.map(|found| terminal::remark(&found))
 }
 
-/// Prints the manifest of a job. Its lines are printed as the job takes its steps, and the other forms at the end.
-fn follow(connection: &Connection, id: &str, form: ManifestForm) -> Result<(), Failure> {
-    let cut_short = || Failure::new(format!("the manifest of {id} is cut short"));
-    let print_at_once = |line: Json| {
-        let mut out = terminal::results();
-        match form {
-            ManifestForm::Lines => writeln!(out, "{line}").and_then(|()| out.flush()),
-            _ => Ok(()),
-        }
-    };
-    let graph = id.split(':').nth(1).unwrap_or_default();
-    let mut stream = connection.wait(connection.client().follow_job_with_proofs(id))?;
-    let (mut head, mut step, mut manifest) = (None, None, None::<Manifest>);
-    while let Some(part) = connection.wait(stream.next())? {
-        match part {
-            ManifestPart::TreeHead(signed) => head = Some(signed_head(&signed)?),
-            ManifestPart::Step { leaf, entry } => step = Some((leaf, entry)),
-            ManifestPart::Proof(hashes) => {
-                let (head, step) = head.as_ref().zip(step.take()).ok_or_else(cut_short)?;
-                let grown = match &mut manifest {
-                    Some(manifest) => manifest.push(head, (step, hashes)).map(|()| manifest)?,
-                    None => {
-                        let begun = manifest.insert(Manifest::new(graph, head, (step, hashes))?);
-                        print_at_once(begun.first_line())?;
-                        begun
-                    }
-                };
-                print_at_once(grown.latest_step_line())?;
+/// A manifest that grows while its job runs.
+struct Follower<'f> {
+    connection: &'f Connection,
+    id: &'f str,
+    /// Whether each line is printed as soon as it is known.
+    is_printed: bool,
+    manifest: Option<Manifest>,
+}
+
+impl Follower<'_> {
+    fn cut_short(&self) -> Failure {
+        Failure::new(format!("the manifest of {} is cut short", self.id))
+    }
+
+    fn step_count(&self) -> u64 {
+        self.manifest.as_ref().map_or(0, Manifest::step_count)
+    }
+
+    fn add(&mut self, head: &Arc<SignedHead>, step: Proven) -> Result<(), Failure> {
+        let lines = match &mut self.manifest {
+            Some(manifest) => {
+                manifest.push(head, step)?;
+                vec![manifest.latest_step_line()]
             }
-            _ => {}
+            None => {
+                let graph = self.id.split(':').nth(1).unwrap_or_default();
+                let manifest = self.manifest.insert(Manifest::new(graph, head, step)?);
+                vec![manifest.first_line(), manifest.latest_step_line()]
+            }
+        };
+        let mut out = terminal::results();
+        for line in lines.iter().filter(|_| self.is_printed) {
+            writeln!(out, "{line}")?;
+        }
+        Ok(out.flush()?)
+    }
+
+    /// Reads one stream, and adds the steps that are new. The inner error is that with which the stream broke.
+    fn read(&mut self) -> Result<Result<(), Error>, Failure> {
+        let (connection, mut head, mut step) = (self.connection, None, None);
+        let opened = connection.client().follow_job_with_proofs(self.id);
+        let mut stream = match connection.wait(async { Ok::<_, Error>(opened.await) })? {
+            Ok(stream) => stream,
+            Err(error) => return Ok(Err(error)),
+        };
+        let mut known = self.step_count();
+        loop {
+            match connection.wait(async { Ok::<_, Error>(stream.next().await) })? {
+                Err(error) => return Ok(Err(error)),
+                Ok(None) if step.is_some() => return Err(self.cut_short()),
+                Ok(None) => return Ok(Ok(())),
+                Ok(Some(ManifestPart::TreeHead(signed))) => head = Some(signed_head(&signed)?),
+                Ok(Some(ManifestPart::Step { leaf, entry })) => step = Some((leaf, entry)),
+                Ok(Some(ManifestPart::Proof(hashes))) => {
+                    let (head, step) = head
+                        .as_ref()
+                        .zip(step.take())
+                        .ok_or_else(|| self.cut_short())?;
+                    match known.checked_sub(1) {
+                        Some(left) => known = left,
+                        None => self.add(head, (step, hashes))?,
+                    }
+                }
+                Ok(Some(_)) => {}
+            }
         }
     }
-    let manifest = manifest.filter(|_| step.is_none()).ok_or_else(cut_short)?;
+}
+
+/// Prints the manifest of a job. Its lines are printed as the job takes its steps, and the other forms at the end.
+fn follow(connection: &Connection, id: &str, form: ManifestForm) -> Result<(), Failure> {
+    let mut follower = Follower {
+        connection,
+        id,
+        is_printed: form == ManifestForm::Lines,
+        manifest: None,
+    };
+    // The job outlasts a change of leader, so the stream is opened again.
+    let (mut attempts, mut steps) = (0, 0);
+    while let Err(error) = follower.read()? {
+        attempts = if follower.step_count() > steps {
+            1
+        } else {
+            attempts + 1
+        };
+        steps = follower.step_count();
+        if steps == 0 || attempts > ATTEMPTS_MAX {
+            return Err(failure(&error));
+        }
+        std::thread::sleep(PERIOD);
+    }
+    let manifest = follower
+        .manifest
+        .as_ref()
+        .ok_or_else(|| follower.cut_short())?;
     match form {
-        ManifestForm::Lines => Ok(print_at_once(manifest.last_line())?),
-        _ => manifest::print(&manifest, form),
+        ManifestForm::Lines => Ok(writeln!(terminal::results(), "{}", manifest.last_line())?),
+        _ => manifest::print(manifest, form),
     }
 }
 

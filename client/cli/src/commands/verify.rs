@@ -117,6 +117,12 @@ pub fn verify(data: &Path, arguments: &VerifyArguments) -> Result<(), Failure> {
             let head = signed.head();
             today = of_ledger((head.origin(), &tree(head)), key, arguments)?;
         }
+        if arguments.file.is_some() && !manifest.is_complete() && !arguments.unfinished {
+            return Err(Failure::new(format!(
+                "{}; the file begins with these bytes, but nothing proves the rest; --unfinished accepts that",
+                manifest.summary()
+            )));
+        }
         if !manifest.is_finished() && !arguments.unfinished {
             return Err(Failure::new(format!(
                 "{}; the steps so far hold, but later ones may be missing; --unfinished accepts that",

@@ -20,7 +20,7 @@ impl Manifest {
         let stated = stated.filter(|_| is_written);
         let stated = stated.ok_or_else(|| Failure::new(format!("`{job}` writes no file")))?;
         let unreadable = |error| Failure::new(format!("cannot read {shown}: {error}"));
-        let is_complete = self.state() == "complete";
+        let is_complete = self.is_complete();
         if is_complete && File::open(path).and_then(hash_of).map_err(unreadable)? == *stated {
             return Ok(());
         }

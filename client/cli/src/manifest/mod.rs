@@ -92,9 +92,11 @@ impl Manifest {
     }
 
     fn starting_with(graph: &str, first: Step) -> Self {
+        // The ledger and the versions in the steps of a job of the server are those of `system`.
+        let is_of_server = matches!(&first.did, Did::Other(step) if step.graph.is_some());
         Self {
             job: first.job.clone(),
-            graph: graph.to_owned(),
+            graph: if is_of_server { "system" } else { graph }.to_owned(),
             steps: vec![first],
             is_rolled_up: false,
             is_cut_off: false,
@@ -133,6 +135,11 @@ impl Manifest {
         !self.is_cut_off && self.state() != "unfinished"
     }
 
+    /// Whether the job has done all its work.
+    pub fn is_complete(&self) -> bool {
+        self.state() == "complete"
+    }
+
     /// What the job does.
     fn kind(&self) -> &str {
         self.steps[0].kind()
@@ -147,7 +154,7 @@ impl Manifest {
     }
 
     /// How many steps the job has taken.
-    fn step_count(&self) -> u64 {
+    pub fn step_count(&self) -> u64 {
         self.steps.last().map_or(0, |last| last.sequence)
     }
 
@@ -229,36 +236,37 @@ impl Manifest {
         let mut lines = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             match serde_json::from_str::<Json>(line) {
-                Ok(line) => lines.push(line),
+                Ok(line) => lines.push((number, line)),
+                Err(_) if line.trim().is_empty() => {}
                 // The line is still being written.
                 Err(error) if error.is_eof() && !line.ends_with('\n') => {}
                 Err(error) => return Err(Failure::new(format!("line {number}: {error}"))),
             }
         }
-        let end = lines.pop_if(|line| line.get("steps").is_some());
-        let [first, first_step, later @ ..] = &lines[..] else {
+        let end = lines.pop_if(|(_, line)| line.get("steps").is_some());
+        let [(at_first, first), (at_step, first_step), later @ ..] = &lines[..] else {
             return Err(refused(1, "lines are missing"));
         };
-        let head = trusted_head(&first["head"], keys).map_err(|reason| refused(1, &reason))?;
-        let step = proven_step(&head, first_step).map_err(|reason| refused(2, &reason))?;
+        let head =
+            trusted_head(&first["head"], keys).map_err(|reason| refused(*at_first, &reason))?;
+        let step = proven_step(&head, first_step).map_err(|reason| refused(*at_step, &reason))?;
         let mut manifest = Self::starting_with(head.head().origin(), step);
         (manifest.is_rolled_up, manifest.is_cut_off) = (first["rollup"] == true, end.is_none());
         if first["job"] != *manifest.job {
-            return Err(refused(2, "it is of another job"));
+            return Err(refused(*at_step, "it is of another job"));
         }
         manifest
             .check_latest_step(first_step)
-            .map_err(|reason| refused(2, &reason))?;
-        for (number, line) in (3..).zip(later) {
+            .map_err(|reason| refused(*at_step, &reason))?;
+        for (number, line) in later {
             manifest
                 .add_line(line, keys)
-                .map_err(|reason| refused(number, &reason))?;
+                .map_err(|reason| refused(*number, &reason))?;
         }
-        if manifest.first_line() != *first || end.is_some_and(|end| end != manifest.last_line()) {
-            return Err(refused(
-                lines.len() + 1,
-                "it says something else than the steps",
-            ));
+        let wrong_first = (manifest.first_line() != *first).then_some(*at_first);
+        let wrong_end = end.filter(|(_, end)| *end != manifest.last_line());
+        if let Some(number) = wrong_first.or(wrong_end.map(|(number, _)| number)) {
+            return Err(refused(number, "it says something else than the steps"));
         }
         Ok(manifest)
     }
@@ -303,6 +311,12 @@ impl Manifest {
             (Some(last), _) if last.sha256.is_some() => {
                 format!("steps with {} bytes of version {}", last.done, last.version)
             }
+            (
+                Some(JobStep {
+                    graph: Some(graph), ..
+                }),
+                _,
+            ) => format!("steps about graph `{graph}`"),
             (Some(last), _) => format!("steps for version {}", last.version),
             (None, Some(changes)) => format!("commits with {changes} changes"),
             (None, None) => "commits".to_owned(),

@@ -12,6 +12,7 @@ use retrograph_graph::value::Value;
 
 use super::repositories::{BackupRequest, Repositories, RepositoryError, RestoreRequest};
 use crate::database::Database;
+use crate::jobs::JobStart;
 use crate::procedures::{author, is_true, open, text};
 
 pub(crate) fn all(database: &Arc<Database>) -> [Procedure; 3] {
@@ -72,11 +73,34 @@ fn create(database: &Arc<Database>) -> Procedure {
             let database = open(&database)?;
             let graphs = match is_url(&request.url) {
                 true => on_repository(&database, context, |repositories, cancel| repositories.back_up(&request, cancel))?,
-                false => copy_to_directory(&database, &request)?,
+                false => as_job(&database, context, ("backup", None, &request.url), || copy_to_directory(&database, &request))?,
             };
             graphs.into_iter().try_for_each(|(name, version)| sink(vec![Value::String(name), integer(version.0)]))
         }),
     }
+}
+
+/// Copies to or from a directory as a job of a kind, about a graph. Such a job has no progress, and runs to its end.
+fn as_job<T>(
+    database: &Database,
+    context: &CallContext<'_>,
+    (kind, graph, directory): (&'static str, Option<&str>, &str),
+    copy: impl FnOnce() -> Result<T, QueryError>,
+) -> Result<T, QueryError> {
+    let job = database.job_kind(kind).begin(JobStart {
+        graph,
+        subject: directory,
+        actor: Some(&context.caller.actor),
+        ..JobStart::default()
+    });
+    let copied = copy();
+    job.end(
+        copied
+            .as_ref()
+            .map(|_| "the files are copied")
+            .map_err(|error| chain(error)),
+    );
+    copied
 }
 
 fn copy_to_directory(
@@ -132,8 +156,10 @@ fn restore(database: &Arc<Database>) -> Procedure {
                 if backup.is_some() {
                     return Err(refused("a directory is one backup; only a repository has backups to choose from"));
                 }
-                let restored = database.restore_graph_by(Path::new(&*location), &name, &into, moment, by);
-                return restored.map(drop).map_err(|error| refused(chain(&error)));
+                return as_job(&database, context, ("restore", Some(&into), &location), || {
+                    let restored = database.restore_graph_by(Path::new(&*location), &name, &into, moment, by);
+                    restored.map(drop).map_err(|error| refused(chain(&error)))
+                });
             }
             let as_of = moment.map(|moment| match moment {
                 Value::Int(version @ 0..) => Ok(AsOf::Version(Version(version.cast_unsigned()))),

@@ -102,7 +102,7 @@ fn cancel_of_server(
     let job = job
         .filter(|job| sees(context, &job.last))
         .ok_or_else(|| not_found(id))?;
-    let state = job.state(system.now());
+    let state = database.state_of(&job);
     if !matches!(state, "running" | "stalled") {
         let message = format!("`{id}` does not run; its state is `{state}`");
         return Err(failure(ErrorCode::NotRunning, message));

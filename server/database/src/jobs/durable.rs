@@ -22,6 +22,8 @@ pub struct DurableJob<'j> {
     pub name: &'j str,
     /// The graph that the job concerns.
     pub graph: &'j str,
+    /// The group of that graph.
+    pub group: u64,
     /// What is made or worked on.
     pub subject: &'j str,
     /// Who has asked for the job, as commits record them.
@@ -57,6 +59,7 @@ impl Database {
             None => JobStep {
                 subject: remark(job.subject),
                 graph: Some(job.graph.to_owned()),
+                group: Some(job.group),
                 ..JobStep::first(job.kind, job.name, job.actor, system.latest().0)
             },
         };

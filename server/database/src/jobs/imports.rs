@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::{CancelToken, QueryError, Refusal, RuntimeError};
 use retrograph_errors::ErrorCode;
+use retrograph_graph::commit::JobStep;
 
 use super::kinds::IMPORT;
 use crate::database::Database;
@@ -21,6 +22,8 @@ pub(super) struct Imports {
     /// By id: whose import it is, and what ends it.
     here: Mutex<BTreeMap<String, (Arc<str>, CancelToken)>>,
     elsewhere: OnceLock<Box<AskOthers>>,
+    /// Tells from the step in a commit whether more of the input is to come.
+    pub is_unfinished: OnceLock<fn(&JobStep) -> bool>,
 }
 
 /// An import runs for as long as this lives.
@@ -78,6 +81,14 @@ impl Database {
     ) {
         // It is said once, by who connects the members.
         let _ = self.jobs.imports.elsewhere.set(Box::new(ask));
+    }
+
+    /// Says how to tell from the step in a commit that its import is unfinished. Only the loader knows the format of the step.
+    pub fn read_import_steps_by(&self, is_unfinished: fn(&JobStep) -> bool) {
+        self.jobs
+            .imports
+            .is_unfinished
+            .get_or_init(|| is_unfinished);
     }
 
     /// The imports that run on the other members.

@@ -48,7 +48,10 @@ const COLUMNS: [(&str, Type); 15] = [
 #[derive(Default)]
 struct Listed {
     kind: String,
+    /// The graph in the id, which never changes.
     graph: String,
+    /// The present name of the graph, unless it was dropped or never made.
+    present_graph: Option<String>,
     name: String,
     state: &'static str,
     subject: String,
@@ -66,19 +69,26 @@ struct Listed {
 
 impl Listed {
     /// A job that states its steps in the ledger of a graph.
-    fn stated(job: JobProgress, graph: &str, now: SystemTime) -> Self {
-        let (state, JobProgress { started, last }) = (job.state(now), job);
+    fn stated(
+        state: &'static str,
+        JobProgress { started, last }: JobProgress,
+        graph: &str,
+    ) -> Self {
         let error = match (state, last.member) {
             ("failed" | "stalled", _) => last.remark.clone(),
             ("at rest", Some(member)) => Some(format!(
-                "member {member} has stopped, or has reported nothing for a minute"
+                "member {member} has stopped or restarted, or has reported nothing for a minute"
             )),
+            ("at rest", None) if last.graph.is_none() => {
+                Some("its client has reported nothing for a minute".to_owned())
+            }
             _ => None,
         };
         let share = |total: u64| 100.0 * last.done as f64 / total.max(1) as f64;
         Self {
             percent: last.total.map(share),
             kind: last.kind,
+            present_graph: Some(graph.to_owned()),
             graph: last.graph.unwrap_or_else(|| graph.to_owned()),
             name: last.job,
             state,
@@ -102,13 +112,15 @@ impl Listed {
         vec![
             Value::string(format!("{}:{}:{}", self.kind, self.graph, self.name)),
             Value::string(self.kind),
-            Value::string(self.graph),
+            text(self.present_graph),
             Value::string(self.state),
             Value::string(self.subject),
             text(self.actor.map(user)),
             number(self.member),
             self.started.map_or(Value::Null, |time| instant_utc(time.0)),
-            self.percent.map_or(Value::Null, Value::Float),
+            self.percent.map_or(Value::Null, |percent| {
+                Value::Float((percent * 10.0).floor() / 10.0)
+            }),
             text(self.error),
             number(self.steps),
             number(self.done),
@@ -225,7 +237,8 @@ impl Query<'_, '_> {
         // The catalog knows of an index build at once, and the ledger only after its first step.
         let is_stated = |kind: &str| kind != kinds::INDEX && kinds::STATED_IN_GRAPH.contains(&kind);
         let stated = self.stated_in(&graph, is_stated)?.into_iter();
-        let mut jobs = Vec::from_iter(stated.map(|job| Listed::stated(job, name, graph.now())));
+        let mut jobs =
+            Vec::from_iter(stated.map(|job| Listed::stated(job.state(graph.now()), job, name)));
         if self.wants_kind(kinds::INDEX) {
             jobs.extend(self.index_builds(&graph, name)?);
         }
@@ -247,6 +260,7 @@ impl Query<'_, '_> {
             jobs.push(Listed {
                 kind: kinds::INDEX.to_owned(),
                 graph: name.to_owned(),
+                present_graph: Some(name.to_owned()),
                 name: index.name.to_string(),
                 state: if error.is_some() {
                     "stalled"
@@ -288,15 +302,22 @@ impl Query<'_, '_> {
         }
         let mut jobs = Vec::new();
         for (job, (first, last, steps)) in imports {
+            let state = match running.get(&self.database.import_id(name, &job)) {
+                None => "at rest",
+                Some(true) => "ending",
+                Some(false) => "running",
+            };
+            let step = graph.commit_header(last)?.and_then(|commit| commit.job);
+            let is_unfinished = self.database.jobs.imports.is_unfinished.get();
+            let has_stopped =
+                state == "at rest" && is_unfinished.zip(step).is_some_and(|(is, step)| is(&step));
             jobs.extend(last_within(first, first)?.map(|first| Listed {
                 kind: kinds::IMPORT.to_owned(),
                 graph: name.to_owned(),
+                present_graph: Some(name.to_owned()),
                 name: job.to_string(),
-                state: match running.get(&self.database.import_id(name, &job)) {
-                    None => "at rest",
-                    Some(true) => "ending",
-                    Some(false) => "running",
-                },
+                state,
+                error: has_stopped.then(|| "it has stopped before the end of its input".to_owned()),
                 subject: first.source.as_deref().unwrap_or_default().to_owned(),
                 actor: Some(first.actor.to_string()),
                 started: Some(first.time),
@@ -311,11 +332,24 @@ impl Query<'_, '_> {
     fn of_server(&self) -> Result<Vec<Listed>, QueryError> {
         let system = self.database.system_graph();
         let mut jobs = self.stated_in(system, |kind| !kinds::is_of_graph(kind))?;
+        let graphs = self
+            .database
+            .graphs()
+            .map_err(|error| RuntimeError::argument(chain(&error)))?;
         jobs.sort_by_key(|job| Reverse(job.started));
         let (mut listed, mut past) = (Vec::new(), HashMap::<_, usize>::new());
         for job in jobs {
             let is_unfinished = job.last.state == JobState::Unfinished;
-            let mut job = Listed::stated(job, SYSTEM, system.now());
+            let (stated, group) = (job.last.graph.clone(), job.last.group);
+            let mut job = Listed::stated(self.database.state_of(&job), job, SYSTEM);
+            job.present_graph = match group {
+                _ if job.graph == SYSTEM => stated,
+                Some(group) => graphs
+                    .iter()
+                    .find(|it| it.group == group)
+                    .map(|it| it.name.to_string()),
+                None => stated.filter(|_| job.state == "running"),
+            };
             if !is_unfinished || job.state == "at rest" {
                 let count = past.entry(job.kind.clone()).or_default();
                 *count += 1;

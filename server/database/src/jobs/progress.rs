@@ -1,5 +1,6 @@
 //! How far the jobs of a graph have come.
 
+use crate::database::Database;
 use std::collections::BTreeMap;
 
 use retrograph_graph::ids::SystemTime;
@@ -59,6 +60,24 @@ impl JobProgress {
             JobState::Unfinished if is_durable || now.0 - last.time < RUNNING_MICROS => "running",
             JobState::Unfinished => "at rest",
             ended => ended.name(),
+        }
+    }
+}
+
+impl Database {
+    /// The [state](JobProgress::state) of a job of the server. This member may know at once that nothing carries the job on.
+    pub(super) fn state_of(&self, job: &JobProgress) -> &'static str {
+        let last = &job.last;
+        let is_orphan = match last.member {
+            Some(member) => {
+                member == self.member_id().0 && !last.job.contains(&self.jobs.running.mark)
+            }
+            // A database that was restored from a cluster may have the move of a graph.
+            None => !self.jobs.kinds.read().contains_key(&*last.kind),
+        };
+        match last.state == JobState::Unfinished && is_orphan {
+            true => "at rest",
+            false => job.state(self.system_graph().now()),
         }
     }
 }

@@ -68,7 +68,17 @@ impl Recorded {
                 }
             }
         };
+        let group = || {
+            let name = database.graph_name(step.graph.as_deref()?);
+            let is_settled = step.step == 1 || step.state == JobState::Complete;
+            database
+                .group_named(&name)
+                .ok()
+                .filter(|_| is_settled)
+                .map(|group| group.0)
+        };
         Some(JobStep {
+            group: step.group.or_else(group),
             done,
             total: (total > 0).then_some(total),
             ..step
@@ -119,6 +129,7 @@ impl Database {
             .with_last_round()
             .left_after(STOP_PATIENCE)
             .warns("the progress of jobs cannot be recorded");
+
         let waker = self.jobs.running.recorder.get_or_init(Waker::default);
         let (database, mut jobs) = (Arc::clone(self), Vec::<Recorded>::new());
         self.tasks.start_with(waker, schedule, move |_| {

@@ -14,12 +14,26 @@ use super::step::{JobState, JobStep, remark};
 use crate::database::{Database, SYSTEM};
 
 /// What the kinds share with the recorder.
-#[derive(Default)]
 pub(super) struct Running {
     /// Wakes the recorder. A database that is not served has none, and its jobs are not recorded.
     pub recorder: OnceLock<Waker>,
+    /// A random text in the names of this process's jobs, which tells them from those before a restart.
+    pub mark: String,
+    /// How many jobs have begun.
+    count: AtomicU64,
     /// The jobs that the recorder has not seen yet.
     pub begun: Mutex<Vec<Arc<Shared>>>,
+}
+
+impl Default for Running {
+    fn default() -> Self {
+        Self {
+            recorder: OnceLock::new(),
+            mark: format!("-{:08x}-", rand::random::<u32>()),
+            count: AtomicU64::new(0),
+            begun: Mutex::default(),
+        }
+    }
 }
 
 /// What a job shares with the recorder.
@@ -89,10 +103,11 @@ pub struct JobKind {
 impl JobKind {
     /// Begins a job. The call does not wait for the ledger.
     pub fn begin(&self, start: JobStart<'_>) -> RunningJob {
+        let number = self.running.count.fetch_add(1, Ordering::Relaxed) + 1;
         let name = format!(
-            "{}-{:08x}",
+            "{}{}{number}",
             MachineClock.now().0 / 1_000_000,
-            rand::random::<u32>()
+            self.running.mark
         );
         let shared = Arc::new(Shared {
             first: JobStep {

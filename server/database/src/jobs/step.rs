@@ -73,9 +73,12 @@ pub struct JobStep {
     pub state: JobState,
     /// What was found, why it failed, or who cancelled it.
     pub remark: Option<String>,
-    /// The graph that a job of the server concerns. The steps of other jobs are in the ledger of their graph.
+    /// The name that the graph of a job of the server had at the first step. The steps of other jobs are in the ledger of their graph.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub graph: Option<String>,
+    /// The group of that graph, which identifies it after a rename. A restore has one only when it is complete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<u64>,
     /// The member that runs a job of the server. A durable job has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member: Option<u64>,
@@ -107,6 +110,7 @@ impl JobStep {
             state: JobState::Unfinished,
             remark: None,
             graph: None,
+            group: None,
             member: None,
         }
     }

@@ -40,6 +40,7 @@ pub(super) fn record(
         kind: KIND,
         name: &erasure.id,
         graph: &erasure.graph,
+        group: erasure.group,
         subject: &format!("elements: {}", erasure.elements.len()),
         actor,
         progress: (done, 2),

@@ -168,8 +168,8 @@ impl Api {
         if kinds.contains(&JobKind::Server) {
             let database = &self.shared.database;
             let found = self.listed(call, SYSTEM, &database.job_kinds(), None)?;
-            let names = [Arc::from(graph), database.graph_name(graph)];
-            let is_wanted = |job: &v1::Job| !is_named || names.contains(&job.graph.as_str().into());
+            let name = database.graph_name(graph);
+            let is_wanted = |job: &v1::Job| !is_named || *job.graph == *name;
             jobs.extend(found.into_iter().filter(is_wanted));
         }
         Ok(jobs)
