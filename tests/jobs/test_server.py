@@ -4,7 +4,7 @@ import json
 
 from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
-from tests.harness.program import Program, Row
+from tests.harness.program import Program, Row, Server
 
 from .doors import background
 
@@ -42,14 +42,14 @@ def test_a_scheduled_backup_that_cannot_begin_is_a_failed_job(program):
     (program.folder / "file").touch()
     program.run("graph create harbor")
     program.run("backup key backup.key")
-    with program.serving("--backup-repository", program.url("file/below"), "--backup-key-file", "backup.key"):
+    with program.serving("--backup-repository", f"file://{program.folder}/file/below", "--backup-key-file", "backup.key"):
         assert await_job(program, "backup", "failed")["trouble"]
 
 
 def test_the_job_of_a_killed_server_is_at_rest_after_the_restart(program):
     program = dataclasses.replace(program, settings={"RETROGRAPH_BACKUP_BANDWIDTH": "1"})
     program.run("graph create harbor")
-    with program.serving() as server, background(program, f"backup create {program.url('repository')} --data {program.data}"):
+    with Server(program) as server, background(program, f"backup create {program.url('repository')} --data {program.data}"):
         job = await_job(program, "backup", "running")["id"]
         server.kill()
     with program.serving():
