@@ -323,6 +323,8 @@ impl Cluster {
             ));
         }
         let _ordering = self.ordering_move.lock();
+        // A move that has just become complete must not count as cancelled by this one.
+        self.follow_moves()?;
         let moved = self
             .database
             .move_graph_by(&order.graph, &wanted, author(&order.actor));

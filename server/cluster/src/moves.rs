@@ -47,6 +47,8 @@ pub(crate) fn start(cluster: &Cluster) -> io::Result<Task> {
         // Finding the unfinished moves reads the ledger, so that is done only after a change.
         let now = Some((cluster.placements()?, cluster.silent.lock().clone()));
         if now != seen {
+            // An order changes the holders first. Until it has ended the earlier move, that move would seem to be complete.
+            let _no_order = cluster.ordering_move.lock();
             cluster.follow_moves()?;
             seen = now;
         }
@@ -163,9 +165,8 @@ impl Cluster {
         self.record_move(&name, actor, &graph)
     }
 
-    fn follow_moves(&self) -> Result<(), String> {
-        // An order changes the holders first. Until it has ended the earlier move, that move would seem to be complete.
-        let _no_order = self.ordering_move.lock();
+    /// Records how all unfinished moves stand. The caller holds `ordering_move`.
+    pub(crate) fn follow_moves(&self) -> Result<(), String> {
         for (job, graph) in self.moves()? {
             match graph {
                 Some(graph) => self.record_move(&job.job, &job.actor, &graph)?,
