@@ -5,6 +5,7 @@ import json
 from tests.harness.assertions import assert_equal
 from tests.harness.processes import wait_for
 from tests.harness.program import Program, Row, Server
+from tests.harness.sites import PASSWORD
 
 from .doors import background
 
@@ -68,3 +69,23 @@ def test_watching_an_import_fails_if_the_import_has_stopped(program):
         assert program.attempt("import csv --graph harbor --nodes Bad=bad.csv --batch 5").returncode == 4
         program.run("job watch import:harbor:good")
         program.refuses("before the end of its input", "job watch import:harbor:bad")
+
+
+def test_a_policy_hides_the_jobs_of_its_graph_after_a_rename(program):
+    program.run("graph create harbor")
+    program.run("query harbor", "CREATE (:Informant)")
+    (program.folder / "olga.credential").write_text(f"olga:{PASSWORD}\n")
+    with program.serving():
+        program.run(f"backup create {program.folder / 'copy'}")
+        program.run(f"restore {program.folder / 'copy'} harbor --into first")
+        job = await_job(program, "restore", "complete")["id"]
+        for text in f"CREATE USER olga SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED", "GRANT ROLE admin TO olga":
+            program.run("query system", text)
+        program.run(f"job show {job} --credential olga.credential")
+        for text in "CREATE ROLE limited", "GRANT ROLE limited TO olga", "DENY TRAVERSE ON GRAPH first NODES Informant TO limited":
+            program.run("query system", text)
+        for action in "show", "manifest", "cancel":
+            program.refuses("there is no job", f"job {action} {job} --credential olga.credential")
+        program.run("graph rename first second")
+        for action in "show", "manifest", "cancel":
+            program.refuses("there is no job", f"job {action} {job} --credential olga.credential")

@@ -100,7 +100,7 @@ fn cancel_of_server(
     let (system, caller) = (database.system_graph(), context.caller);
     let job = JobProgress::find(system, (kind, name))?;
     let job = job
-        .filter(|job| sees(context, &job.last))
+        .filter(|job| sees(database, context, &job.last))
         .ok_or_else(|| not_found(id))?;
     let state = database.state_of(&job);
     if !matches!(state, "running" | "stalled") {

@@ -224,7 +224,7 @@ impl Query<'_, '_> {
                 })?;
             }
         }
-        jobs.retain(|job| sees(self.context, &job.last));
+        jobs.retain(|job| sees(self.database, self.context, &job.last));
         Ok(jobs)
     }
 

@@ -61,9 +61,15 @@ pub(super) fn of_graph(database: &Arc<Database>) -> Procedure {
             let (graph, job) = (ledger_of(database, context)?, text(arguments, 0));
             let first = first_step(arguments);
             let steps = match &*text(arguments, 1) {
-                "" => of_any(context, &graph, &job, first)?,
+                "" => of_any(database, context, &graph, &job, first)?,
                 kinds::IMPORT => of_import(context, &job, first)?,
-                _ => of_kind(context, &graph, (kind(arguments, 1)?, &job), first)?,
+                _ => of_kind(
+                    database,
+                    context,
+                    &graph,
+                    (kind(arguments, 1)?, &job),
+                    first,
+                )?,
             };
             prove(database, context, &graph, steps, sink)
         }),
@@ -87,7 +93,7 @@ pub(super) fn of_server(database: &Arc<Database>) -> Procedure {
                 return Err(RuntimeError::argument(message).into());
             }
             let job = (&*kind, &*text(arguments, 0));
-            let steps = of_kind(context, system, job, first_step(arguments))?;
+            let steps = of_kind(database, context, system, job, first_step(arguments))?;
             prove(database, context, system, steps, sink)
         }),
     )
@@ -130,6 +136,7 @@ fn prove(
 
 /// The steps of the first kind of job that has one of a name.
 fn of_any(
+    database: &Database,
     context: &CallContext<'_>,
     graph: &Arc<Graph>,
     job: &str,
@@ -141,7 +148,7 @@ fn of_any(
     };
     for kind in kinds::STATED_IN_GRAPH {
         if found.is_empty() {
-            found = of_kind(context, graph, (kind, job), first)?;
+            found = of_kind(database, context, graph, (kind, job), first)?;
         }
     }
     if found.is_empty() {
@@ -164,6 +171,7 @@ fn of_import(context: &CallContext<'_>, job: &str, first: u32) -> Result<Vec<Ste
 }
 
 fn of_kind(
+    database: &Database,
     context: &CallContext<'_>,
     graph: &Arc<Graph>,
     (kind, job): (&str, &str),
@@ -174,7 +182,7 @@ fn of_kind(
         _ => job.to_owned(),
     };
     let steps = steps(graph, (kind, &job), first)?.into_iter();
-    let steps = steps.filter(|(_, _, step)| sees(context, step));
+    let steps = steps.filter(|(_, _, step)| sees(database, context, step));
     Ok(steps
         .map(|(leaf, data, step)| (step.version, leaf, data))
         .collect())

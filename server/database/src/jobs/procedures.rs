@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, QueryError, Refusal, Right, RuntimeError};
+use retrograph_engine::{Authorizer, Effect, Needs, QueryError, Refusal, Right, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
+use retrograph_raft::GroupId;
 
 use super::kinds;
 use super::manifest;
@@ -49,15 +50,21 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 6] {
 
 /// Whether a caller is told of a step. The jobs of the server are shown to administrators, but not to the auditors of a graph,
 /// because the graph's name may have belonged to another tenant when a job ran.
-pub(super) fn sees(context: &CallContext<'_>, step: &JobStep) -> bool {
+pub(super) fn sees(database: &Database, context: &CallContext<'_>, step: &JobStep) -> bool {
     let caller = context.caller;
     let is_own = *step.actor == *caller.actor;
     match &step.graph {
         None => is_own || sees_all(context),
         Some(_) if caller.is_tool => false,
         Some(graph) => {
-            let authorizer = caller.authorizer.as_ref();
-            is_own || !caller.is_confined && authorizer.is_none_or(|it| !it.is_restricted_on(graph))
+            // A policy follows its graph through a rename, so the present name counts.
+            let is_unrestricted = |authorizer: &Arc<dyn Authorizer>| {
+                database.list().is_ok_and(|list| {
+                    let present = step.group.and_then(|group| list.of_group(GroupId(group)));
+                    !authorizer.is_restricted_on(present.map_or(&**graph, |info| &*info.name))
+                })
+            };
+            is_own || !caller.is_confined && caller.authorizer.as_ref().is_none_or(is_unrestricted)
         }
     }
 }
@@ -99,7 +106,9 @@ fn list(database: &Arc<Database>) -> Procedure {
         &COLUMNS,
         Box::new(|database, context, _, sink| {
             let graph = &ledger_of(database, context)?;
-            let jobs = JobProgress::all(graph, |step| step.graph.is_none() && sees(context, step))?;
+            let jobs = JobProgress::all(graph, |step| {
+                step.graph.is_none() && sees(database, context, step)
+            })?;
             let users = registry::users(database.system.graph());
             let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
             for job in jobs {
@@ -248,7 +257,7 @@ pub(super) fn cancel_in_graph(
     }
     let _one_at_a_time = database.jobs.stepping.lock();
     let last = last_step(graph, (kind, job), 1)?;
-    let Some(last) = last.filter(|last| sees(context, last)) else {
+    let Some(last) = last.filter(|last| sees(database, context, last)) else {
         return Ok(None);
     };
     let caller = context.caller;
