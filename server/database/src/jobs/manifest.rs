@@ -181,8 +181,15 @@ fn of_kind(
         kinds::INDEX => job_named(graph, job),
         _ => job.to_owned(),
     };
-    let steps = steps(graph, (kind, &job), first)?.into_iter();
-    let steps = steps.filter(|(_, _, step)| sees(database, context, step));
+    let mut steps = steps(graph, (kind, &job), first)?;
+    // The first steps of a restore are older than its graph, whose policies cover them too.
+    let group = steps.iter().rev().find_map(|(_, _, step)| step.group);
+    for (_, _, step) in &mut steps {
+        step.group = step.group.or(group);
+    }
+    let steps = steps
+        .into_iter()
+        .filter(|(_, _, step)| sees(database, context, step));
     Ok(steps
         .map(|(leaf, data, step)| (step.version, leaf, data))
         .collect())
