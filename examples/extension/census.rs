@@ -12,6 +12,7 @@ use retrograph_extension::{
     Call, Extension, GraphChange, JobKind, JobStart, Kind, Registry, RunningJob, Signature,
     UnderPolicy, record,
 };
+use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::ids::Version;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_server::Field;
@@ -31,7 +32,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
-        registry.record::<Census>()?;
+        registry.record(Census::LABEL, Fate::Stays)?;
         registry.objection(|records, group, change| {
             let is_counted = !records
                 .find::<Census>(&[("group", group.to_value())])?

@@ -38,7 +38,7 @@ mod validation;
 pub use decision::{Decision, Element, Reason};
 pub use error::{PolicyError, Position};
 pub use grounds::{Cited, Digest, Grounds, Layer};
-pub use policy::{Policy, TEXT_BYTES_MAX};
+pub use policy::{ONLY_FORBID, Policy, TEXT_BYTES_MAX};
 pub use privilege::{Condition, Operator, Privilege, PrivilegeAction};
 pub use proof::{Search, find_element};
 pub use request::{Request, Standing};

@@ -20,6 +20,10 @@ use crate::validation::{check_condition, check_depth, check_names, collect_keys,
 /// The longest text of one policy.
 pub const TEXT_BYTES_MAX: usize = 16 << 10;
 
+/// A text that begins with this line counts without its `permit` statements. Receipts name such texts by their digests, so the line
+/// must never change.
+pub const ONLY_FORBID: &str = "@only(\"forbid\")\n";
+
 /// The stack on which a text is parsed, because Cedar recurses as deeply as the text is nested. Only the part that is used
 /// takes memory.
 const PARSER_STACK_BYTES: usize = 512 << 20;
@@ -75,13 +79,17 @@ impl Residual {
     }
 }
 
+fn is_forbid(statement: &&cedar_policy::Policy) -> bool {
+    statement.effect() == Effect::Forbid
+}
+
 impl Policy {
     /// Validates a text. The name is used in errors and explanations.
     ///
     /// # Errors
     /// The text cannot be parsed, fails strict validation, or has a condition that the store cannot evaluate.
     pub fn parse(name: &str, text: &str) -> Result<Self, PolicyError> {
-        if text.len() > TEXT_BYTES_MAX {
+        if text.strip_prefix(ONLY_FORBID).unwrap_or(text).len() > TEXT_BYTES_MAX {
             let message = format!(
                 "the text is longer than {TEXT_BYTES_MAX} bytes; split it into several policies"
             );
@@ -137,6 +145,11 @@ impl Policy {
                 is_timed |= reads_time(condition);
             }
         }
+        let set = match text.starts_with(ONLY_FORBID) {
+            true => PolicySet::from_policies(set.policies().filter(is_forbid).cloned())
+                .map_err(|error| invalid(error.to_string()))?,
+            false => set,
+        };
         Ok(Self {
             name: name.into(),
             declarations,
@@ -179,6 +192,28 @@ impl Policy {
                 .flat_map(cedar_policy::Policy::entity_literals);
             let wanted = all.filter(|uid| uid.type_name().basename() == "Role");
             wanted.map(|uid| uid.id().unescaped().to_owned()).collect()
+        })
+    }
+
+    /// Whether it has a `permit` statement.
+    #[must_use]
+    pub fn has_permit(&self) -> bool {
+        !self.set.policies().all(|statement| is_forbid(&statement))
+    }
+
+    /// Whether it has a `forbid` statement.
+    #[must_use]
+    pub fn has_forbid(&self) -> bool {
+        self.set.policies().any(|statement| is_forbid(&statement))
+    }
+
+    /// Whether one of its `forbid` statements has a name as a string, as in `Role::"name"`.
+    #[must_use]
+    pub fn forbids_by_name(&self, name: &str) -> bool {
+        let quoted = format!("\"{name}\"");
+        stacker::grow(STACK_BYTES, || {
+            let mut forbids = self.set.policies().filter(is_forbid);
+            forbids.any(|statement| statement.to_string().contains(&quoted))
         })
     }
 

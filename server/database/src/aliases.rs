@@ -9,7 +9,6 @@ use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::rows::meta::ALIAS_FORMAT;
-use retrograph_graph::value::Value;
 
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
@@ -101,13 +100,8 @@ impl Database {
         }
         let info = self.known_by_own_name(target)?;
         self.require_alias_format()?;
-        let text = "MATCH (g:Graph {group: $group}) REMOVE g.standby, g.frozen MERGE (a:Alias {name: $name}) SET a.group = $group";
-        let parameters = [
-            ("name", name.into()),
-            ("group", Value::Int(info.group.cast_signed())),
-        ];
         let by = doing(by, format!("point alias `{name}` to graph `{target}`"));
-        registry::change(&self.engine, self.system.graph(), by, text, parameters)?;
+        self.point_alias(name, &info, &by)?;
         drop(opening);
         self.spread_rules();
         Ok(())

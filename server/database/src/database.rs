@@ -36,6 +36,7 @@ use crate::cluster::member::{Member, MemberIdentity};
 use crate::cluster::moving::Leaving;
 use crate::cluster::{OUTCOME_TIME, SharedCloser};
 use crate::cold::ColdAccess;
+use crate::copies::{Fates, Policies};
 use crate::data_dir::{DataDir, DataDirError};
 use crate::group::Group;
 use crate::group_location::Place;
@@ -98,6 +99,7 @@ pub struct Database {
     pub(crate) tasks: Tasks,
     pub(crate) jobs: Jobs,
     pub(crate) objections: Objections,
+    pub(crate) fates: Fates,
     pub(crate) engine: Engine,
     pub(crate) groups: Groups,
     pub(crate) system: Arc<Group>,
@@ -165,10 +167,9 @@ impl HostInfo for Host {
         else {
             return Ok(None);
         };
-        let mut all = StoredPolicy::all_at(&self.system, self.system.latest())?.into_iter();
-        Ok(all
-            .find(|policy| policy.is_of(group) && policy.tests(names, key))
-            .map(|policy| policy.name))
+        let policies = Policies::read(&self.system.read_latest())?;
+        let testing = policies.of(group).find(|policy| policy.tests(names, key));
+        Ok(testing.map(|policy| Arc::clone(&policy.name)))
     }
 
     fn databases(&self) -> Result<Vec<DatabaseDescription>, Unreadable> {
@@ -343,6 +344,7 @@ impl Database {
             tasks,
             jobs: Jobs::default(),
             objections: Objections::default(),
+            fates: Fates::default(),
             engine,
             groups,
             system,
@@ -378,6 +380,7 @@ impl Database {
         // In a cluster that was done before, and the thread for the places of graphs removes what was dropped.
         if !database.is_read_only() && database.member.is_none() {
             registry::complete(&database.engine, database.system.graph())?;
+            database.link_copies()?;
             database.clean_all()?;
             for parent in registry::sharing_parents(&database.engine, database.system.graph())? {
                 database.due.lock().entry(parent).or_insert(Wanted::KEY);

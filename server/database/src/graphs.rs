@@ -63,7 +63,7 @@ impl Database {
             );
             let withdrawn = match info.is_internal() {
                 true => registry::remove_internal(&self.engine, self.system.graph(), &info),
-                false => registry::remove(&self.engine, self.system.graph(), &info, by),
+                false => self.unlist(&info, &by).map(drop),
             };
             if withdrawn.is_err() {
                 return DatabaseError::Unopened {
@@ -128,9 +128,8 @@ impl Database {
             });
         }
         let by = doing(by, format!("drop graph `{name}`"));
-        registry::remove(&self.engine, self.system.graph(), &info, by.clone())?;
-        if self.known(name).is_ok_and(|left| left.group == info.group) {
-            // A hold has come in between, and the statement has changed nothing.
+        if !self.unlist(&info, &by)? {
+            // A hold has come in between.
             drop((opening, pause));
             return self.remove_graph(name, drops_aliases, by);
         }
@@ -226,7 +225,7 @@ impl Database {
         check_name(to)?;
         self.check_free(to)?;
         let by = doing(by, format!("rename graph `{name}` to `{to}`"));
-        registry::rename(&self.engine, self.system.graph(), &info, to, by)?;
+        self.list_as(&info, to, by)?;
         if let Some(group) = self.groups.lock().get(&GroupId(info.group)) {
             group.rename(to);
         }

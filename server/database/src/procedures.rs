@@ -68,7 +68,6 @@ pub(crate) fn register(database: &Arc<Database>) {
         ),
     ];
     let others = [
-        fork(database),
         comparison(database),
         retain(database),
         retention_cuts(database),
@@ -78,30 +77,12 @@ pub(crate) fn register(database: &Arc<Database>) {
     for procedure in procedures
         .into_iter()
         .chain(others)
+        .chain(crate::copies::procedures::all(database))
         .chain(crate::aliases::procedures(database))
         .chain(crate::backup::procedures::all(database))
     {
         database.engine().register_procedure(procedure);
     }
-}
-
-fn fork(database: &Arc<Database>) -> Procedure {
-    procedure(
-        database,
-        "graph.fork",
-        "Makes a graph that begins as another one is, or was at a `moment`, with its whole past, and goes on by itself.",
-        &[
-            ("name", Type::String),
-            ("newName", Type::String),
-            ("moment", Type::Any),
-        ],
-        2,
-        |database, by, arguments| {
-            let moment = arguments.get(2).filter(|moment| !moment.is_null());
-            let (name, to) = (text(arguments, 0), text(arguments, 1));
-            database.fork_graph_by(&name, &to, moment, by).map(drop)
-        },
-    )
 }
 
 fn comparison(database: &Arc<Database>) -> Procedure {

@@ -7,9 +7,9 @@ use retrograph_engine::{
     Views,
 };
 use retrograph_errors::ErrorCode;
-use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::{Map, Value};
+use retrograph_graph::{CommitInfo, GraphRead};
 
 use crate::database::Database;
 
@@ -122,7 +122,7 @@ impl RowSink for Collected {
 
 /// A transaction on `system`.
 pub struct Records<'d> {
-    database: &'d Database,
+    pub(crate) database: &'d Database,
     transaction: OpenTransaction,
 }
 
@@ -146,6 +146,12 @@ impl Records<'_> {
             &mut found,
         )?;
         Ok(found.0)
+    }
+
+    /// The state of `system` with the changes of this transaction.
+    #[must_use]
+    pub fn state(&self) -> GraphRead {
+        self.transaction.read()
     }
 
     /// The rows of a statement that has several columns.
@@ -211,6 +217,15 @@ impl Database {
                 .with_code(ErrorCode::Unavailable)
                 .into());
         }
+        self.commit_records(by, work)
+    }
+
+    /// The same for a caller that reports a lost leadership in its own words.
+    pub(crate) fn commit_records<T>(
+        &self,
+        by: &CommitInfo,
+        work: impl Fn(&Records<'_>) -> Result<T, QueryError>,
+    ) -> Result<(T, Version), QueryError> {
         let mut attempts = 1;
         loop {
             let records = self.begin_records(RunOptions {

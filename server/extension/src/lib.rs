@@ -19,7 +19,7 @@ pub use retrograph_engine::functions::Signature;
 pub use retrograph_runtime::metrics::{Exposition, Kind};
 pub use retrograph_runtime::{Backoff, Round, Schedule};
 pub use retrograph_server::{
-    DurableJob, GraphChange, JobKind, JobStart, JobState, RunningJob, record,
+    DurableJob, Fate, GraphChange, JobKind, JobStart, JobState, RunningJob, SystemRecord, record,
 };
 pub use statement::{Ending, Statement};
 

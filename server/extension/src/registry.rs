@@ -10,7 +10,7 @@ use retrograph_graph::CommitInfo;
 use retrograph_identity::{Authenticator, Entry, Rows};
 use retrograph_runtime::metrics::Exposition;
 use retrograph_runtime::{Round, Schedule};
-use retrograph_server::{Database, GraphChange, JobKind, JobStep, Records, SystemRecord};
+use retrograph_server::{Database, Fate, GraphChange, JobKind, JobStep, Records};
 
 use crate::{
     Call, Environment, FlagState, Host, Members, Serving, Statement, UnderPolicy, procedure,
@@ -86,18 +86,18 @@ impl<'r> Registry<'r> {
         }
     }
 
-    /// Declares that the feature owns a kind of record in `system`.
+    /// Declares that the feature owns the records with a label in `system`, and what becomes of them when a graph is copied or dropped.
     ///
     /// # Errors
-    /// Another feature has a record with the same label.
-    pub fn record<T: SystemRecord>(&mut self) -> io::Result<()> {
-        match self.host.labels.insert(T::LABEL) {
-            true => Ok(()),
-            false => Err(io::Error::other(format!(
-                "two features own the records `{}`",
-                T::LABEL
-            ))),
+    /// Another feature has records with the same label.
+    pub fn record(&mut self, label: &'static str, fate: Fate) -> io::Result<()> {
+        if !self.host.labels.insert(label) {
+            return Err(io::Error::other(format!(
+                "two features own the records `{label}`"
+            )));
         }
+        self.database.declare_fate(label, fate);
+        Ok(())
     }
 
     /// Adds a function that is asked before the graph of a group is dropped or switched. It names what stands against that.

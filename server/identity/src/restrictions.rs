@@ -14,7 +14,7 @@ use retrograph_graph::visibility::{Predicate, Visibility};
 use retrograph_policy::{
     Cited, Decision, Digest, Grounds, Layer, Policy, PolicyError, Request, Standing,
 };
-use retrograph_server::StoredPolicy;
+use retrograph_server::{Policies, StoredPolicy};
 
 use crate::authorizer::standing;
 use crate::snapshot::Snapshot;
@@ -70,8 +70,8 @@ impl Compiled {
     }
 
     /// Forgets those that are no longer in force.
-    pub(crate) fn keep_only(&self, policies: &[StoredPolicy]) {
-        let digests: HashSet<Digest> = policies.iter().map(StoredPolicy::digest).collect();
+    pub(crate) fn keep_only(&self, policies: &Policies) {
+        let digests: HashSet<Digest> = policies.in_force().map(StoredPolicy::digest).collect();
         self.0
             .lock()
             .retain(|(_, digest), _| digests.contains(digest));
@@ -244,10 +244,9 @@ impl Directory {
         let mut request = self.request(snapshot, asking);
         let applies = |policy: &&StoredPolicy| {
             let role = policy.privilege.as_ref().map(|privilege| &*privilege.role);
-            policy.is_of(asking.group)
-                && role.is_none_or(|role| request.roles.iter().any(|own| own == role))
+            role.is_none_or(|role| request.roles.iter().any(|own| own == role))
         };
-        let stored = Vec::from_iter(snapshot.policies.iter().filter(applies));
+        let stored = Vec::from_iter(snapshot.policies.of(asking.group).filter(applies));
         let policies = stored
             .iter()
             .map(|stored| self.compiled.of(stored))

@@ -10,7 +10,7 @@ use retrograph_engine::Output;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_server::StoredPolicy;
+use retrograph_server::Policies;
 
 use crate::restrictions::Decisions;
 use crate::role::built_in;
@@ -72,8 +72,7 @@ pub(crate) struct Snapshot {
     granted: RwLock<HashMap<Vec<Arc<str>>, Granted>>,
     /// The names of the graphs by their groups.
     names: HashMap<u64, Arc<str>>,
-    /// By name.
-    pub(crate) policies: Vec<StoredPolicy>,
+    pub(crate) policies: Policies,
     /// The groups that have policies; none stands for all.
     with_policies: HashSet<Option<u64>>,
     pub(crate) decisions: Decisions,
@@ -206,11 +205,11 @@ impl Snapshot {
     /// Takes over the policies, the attributes of users, and the shared quotas.
     pub(crate) fn read_rules(
         &mut self,
-        policies: Vec<StoredPolicy>,
+        policies: Policies,
         attributes: &[Vec<Output>],
         quotas: &[Vec<Output>],
     ) -> Result<(), Malformed> {
-        self.with_policies = policies.iter().map(|policy| policy.group).collect();
+        self.with_policies = policies.in_force().map(|policy| policy.group).collect();
         self.policies = policies;
         for row in attributes {
             let (user, name, value) = attribute(row).ok_or(Malformed("an attribute of a user"))?;

@@ -19,7 +19,7 @@ const READING: &[&str] = &[
     "graph.blame", "graph.blameCandidates", "graph.changes", "graph.commitReceipt", "graph.commits",
     "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
     "graph.proveProperty", "graph.proveRow", "graph.receipt", "graph.receiptKey", "graph.receiptKeyNotes", "graph.receiptPolicies",
-    "graph.receiptToken", "graph.receipts", "graph.recordStep", "graph.replay", "graph.residency", "graph.retention", "graph.retentionCuts",
+    "graph.receiptToken", "graph.receipts", "graph.recordKinds", "graph.recordStep", "graph.replay", "graph.residency", "graph.retention", "graph.retentionCuts",
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",
     "role.list", "role.members", "server.load", "server.slowQueries", "tenant.list", "user.current", "user.grants", "user.list",
     "job.list", "job.manifest", "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",

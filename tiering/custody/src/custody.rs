@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use retrograph_engine::QueryError;
 use retrograph_extension::{Extension, Members, Registry};
+use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::CommitInfo;
 use retrograph_objects::Objects;
 use retrograph_server::Database;
@@ -36,10 +37,19 @@ pub struct Feature {
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
-        registry.record::<holds::HoldRecord>()?;
-        registry.record::<erasure::Erasure>()?;
-        registry.record::<keyring::Settings>()?;
-        registry.record::<escrow::Deposit>()?;
+        registry.record(holds::HoldRecord::LABEL, Fate::Restored)?;
+        registry.record(erasure::Erasure::LABEL, Fate::Stays)?;
+        registry.record(keyring::Settings::LABEL, Fate::Server)?;
+        registry.record(escrow::Deposit::LABEL, Fate::Server)?;
+        for label in [
+            "Custodian",
+            "DepositEnvelope",
+            "KeyDestruction",
+            "ReleasedShare",
+        ] {
+            registry.record(label, Fate::Server)?;
+        }
+        registry.record("TextRetention", Fate::Derived(texts::SETTING))?;
         let custody = Custody::attach(registry, Arc::clone(&self.open_store));
         upkeep::start(registry, custody)
     }

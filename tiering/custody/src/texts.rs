@@ -6,6 +6,7 @@
 //!
 //! The openings up to `until` have expired. The record outlives its graph, whose openings remain in forks and backups.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use retrograph_engine::types::Type;
@@ -16,7 +17,7 @@ use retrograph_graph::incarnation::Cause;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_identity::Rows;
 use retrograph_keyring::KeyRange;
-use retrograph_server::{Database, Record, generation_domain, text_domain};
+use retrograph_server::{Database, Record, SettingKind, generation_domain, text_domain};
 
 use crate::custody::{has_records, own};
 use crate::keyring;
@@ -27,6 +28,33 @@ const PARTS: i64 = 32;
 
 /// The shortest period, and the shortest step, in microseconds.
 const MINUTE: i64 = 60_000_000;
+
+/// A copy seals its openings under keys of its own, so its record has another domain.
+pub(crate) const SETTING: SettingKind = SettingKind {
+    noun: "text retention",
+    read: Cow::Borrowed(
+        "MATCH (t:TextRetention {group: g.group}) WHERE t.period IS NOT NULL WITH 'period' AS name, t {.period} AS fields",
+    ),
+    remove: Cow::Borrowed("MATCH (t:TextRetention {group: g.group}) REMOVE t.period"),
+    add: Cow::Borrowed(
+        "MERGE (t:TextRetention {domain: $own.domain}) SET t += $fields, t.family = $own.family, t.group = g.group, t.graph = g.name",
+    ),
+    own: |records, graph| {
+        keyring::settings(records)?;
+        Ok(Value::map([
+            ("domain", int(domain_of(graph)?)),
+            ("family", int(generation_domain(graph))),
+        ]))
+    },
+};
+
+/// The domain of the keys that seal the openings of a graph.
+fn domain_of(graph: &Graph) -> Result<u64, QueryError> {
+    let identity = graph
+        .identity()
+        .ok_or_else(|| refused("the graph has no leader yet"))?;
+    Ok(text_domain(identity.graph))
+}
 
 pub(crate) fn procedures() -> Vec<Declared> {
     let retain = Declared {
@@ -85,12 +113,7 @@ fn retain(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         }
     };
     let graph = database.graph(&info.name).map_err(failed)?;
-    let domain = text_domain(
-        graph
-            .identity()
-            .ok_or_else(|| refused("the graph has no leader yet"))?
-            .graph,
-    );
+    let domain = domain_of(&graph)?;
     // An original that still exists has a retention of its own.
     let mut existing = Vec::new();
     for other in database.graphs().map_err(failed)? {

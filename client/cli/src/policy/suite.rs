@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use retrograph_engine::{Output, Parameters, QueryError};
 use retrograph_errors::ErrorCode;
-use retrograph_server::{DatabaseError, StoredPolicy};
+use retrograph_server::{DatabaseError, Policies};
 use serde::Deserialize;
 
 use super::Sandbox;
@@ -143,11 +143,8 @@ impl Sandbox {
             self.apply(&path.with_file_name(policy), &is_held)?;
         }
         let group = self.database().group_number(self.graph());
-        let stored = StoredPolicy::all_at(
-            self.database().system_graph(),
-            self.database().system_graph().latest(),
-        )
-        .map_err(DatabaseError::from)?;
+        let read = self.database().system_graph().read_latest();
+        let stored = Policies::read(&read).map_err(DatabaseError::from)?.stored;
         if !stored.is_empty()
             && !stored
                 .iter()

@@ -164,6 +164,16 @@ impl OpenTransaction {
         }
     }
 
+    /// What its next statement would see, without any policy.
+    #[must_use]
+    pub fn read(&self) -> GraphRead {
+        self.is_version_told.store(true, Ordering::Relaxed);
+        match &self.inner {
+            Inner::Write(transaction) => transaction.read().read(),
+            Inner::Read(read) => read.clone(),
+        }
+    }
+
     /// Checks the constraints that count only at the end, as the commit would.
     ///
     /// # Errors

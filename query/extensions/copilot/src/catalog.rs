@@ -66,17 +66,13 @@ pub(crate) fn list(asker: &Asker<'_, '_>) -> Result<Vec<Record>, QueryError> {
     asker.database.records()?.run(text, [group(asker)])
 }
 
-/// Stores a definition in place of one with the same name, and deletes those of dropped graphs.
+/// Stores a definition in place of one with the same name.
 pub(crate) fn put(asker: &Asker<'_, '_>, definition: &Record) -> Result<(), QueryError> {
     let by = asker.commit(Some(format!(
         "define question `{}`",
         definition.text("name")
     )));
     let stored = asker.database.change_records(&by, |records| {
-        records.run(
-            "MATCH (q:Question) WHERE NOT EXISTS { (:Graph {group: q.group}) } DELETE q",
-            [],
-        )?;
         let text = "MERGE (q:Question {group: $group, name: $fields.name}) SET q += $fields \
                     RETURN {count: COUNT { (:Question {group: $group}) }}";
         match records

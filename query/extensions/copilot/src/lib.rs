@@ -30,6 +30,7 @@ use std::sync::Arc;
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::chain;
+use retrograph_extension::Fate;
 use retrograph_extension::{Extension, Registry};
 
 pub use statistics::Statistics;
@@ -39,6 +40,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record("Question", Fate::Copied { noun: "question" })?;
         Copilot::attach(registry);
         Ok(())
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use retrograph_admission::{Admission, Requester, SlowLog, Ticket};
 use retrograph_engine::{QueryError, Tickets};
+use retrograph_extension::Fate;
 use retrograph_extension::{Extension, Registry};
 
 use crate::{SlowQueries, Views, metrics};
@@ -13,6 +14,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record("View", Fate::Copied { noun: "view" })?;
         let server = registry.server();
         let views = Views::attach(registry, server.map(|it| slow_texts(&it.slow_queries)));
         if let Some(server) = server {

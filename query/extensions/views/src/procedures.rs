@@ -227,10 +227,6 @@ fn create(call: &Call<'_, '_>) -> Result<(), QueryError> {
     build(call, &view)?;
     call.database
         .change_records(&call.commit(format!("create view `{name}`")), |records| {
-            records.run(
-                "MATCH (v:View) WHERE NOT EXISTS { (:Graph {group: v.group}) } DELETE v",
-                [],
-            )?;
             let all = records.run(
                 "MATCH (v:View {group: $group}) RETURN v {.name}",
                 [call.group()],

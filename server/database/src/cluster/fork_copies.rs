@@ -13,8 +13,8 @@ use retrograph_raft::{GroupId, LogIndex, LogPosition, Pause, Term};
 use serde::{Deserialize, Serialize};
 
 use super::PAUSE;
+use crate::copies::ForkError;
 use crate::database::{Database, DatabaseError};
-use crate::fork::ForkError;
 use crate::group::Group;
 use crate::group_location::Place;
 

@@ -54,6 +54,8 @@ pub(crate) fn start(database: &Arc<Database>) -> std::io::Result<Task> {
 struct Seen {
     /// The version of `system` whose list of graphs was followed.
     version: Option<Version>,
+    /// The version of `system` in which copies without a source were looked for.
+    linked: Option<Version>,
     /// Groups that had not begun.
     without_members: HashSet<GroupId>,
     /// For how many rounds groups that sleep had a leader that nobody watches.
@@ -89,6 +91,10 @@ impl Database {
             Leader::Unknown => tracing::warn!("the cluster has lost its leader"),
         }
         let is_led_here = self.leads();
+        if is_led_here && seen.linked != Some(version) {
+            self.link_copies()?;
+            seen.linked = Some(version);
+        }
         let system_leader = self.system_leader();
         let absent = self.absent_among(&members);
         let others = self.leads.others();

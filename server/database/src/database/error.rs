@@ -13,8 +13,8 @@ use retrograph_graph::value::text::to_text;
 use retrograph_raft::{LogError, MemberId};
 
 use super::{NAME_BYTES_MAX, SYSTEM};
+use crate::copies::ForkError;
 use crate::data_dir::DataDirError;
-use crate::fork::ForkError;
 use crate::group::FlushError;
 use crate::registry::RegistryError;
 use crate::residency::ResidencyError;
@@ -154,6 +154,37 @@ pub enum DatabaseError {
     /// There is such an alias already.
     #[error("there is an alias `{0}` already")]
     AliasExists(Arc<str>),
+    /// An alias is to stand for a graph that lacks a denial of its present graph.
+    #[error(
+        "switching the alias `{alias}` would lift the denial `{policy}` of graph `{from}`, which SHOW POLICIES shows; make the same \
+         denial on graph `{to}` first, or lift it on purpose by dropping the alias and creating it again"
+    )]
+    AliasLiftsDenial {
+        /// The alias.
+        alias: Arc<str>,
+        /// The name of the denial.
+        policy: Arc<str>,
+        /// The graph that the alias stands for.
+        from: Arc<str>,
+        /// The other graph.
+        to: Arc<str>,
+    },
+    /// A denial is to be removed from a copy whose source has it.
+    #[error(
+        "graph `{graph}` is a copy of `{of}`, whose denial `{policy}` would still cover it; lift the denial on `{of}` first, or \
+         detach the copy with CALL graph.detach('{graph}')"
+    )]
+    InheritedDenial {
+        /// The copy.
+        graph: Arc<str>,
+        /// The source.
+        of: Arc<str>,
+        /// The name of the denial.
+        policy: Arc<str>,
+    },
+    /// A graph without a source is to be detached.
+    #[error("graph `{0}` is not attached to a source: it is no copy, or has been detached already")]
+    NotAttached(Arc<str>),
     /// An alias is given where a graph's own name is needed.
     #[error("`{alias}` is an alias; name the graph itself, which is `{graph}`")]
     IsAlias {

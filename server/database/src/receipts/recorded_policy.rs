@@ -59,7 +59,12 @@ impl RecordedPolicy {
 fn visibility(layer: &Layer, stored: &[StoredPolicy]) -> Result<Visibility, ReplayError> {
     let mut policies = Vec::new();
     for cited in &layer.policies {
-        let found = stored.iter().find(|policy| policy.digest() == cited.digest);
+        let inherited = stored.iter().map(StoredPolicy::without_permits);
+        let found = stored
+            .iter()
+            .cloned()
+            .chain(inherited)
+            .find(|policy| policy.digest() == cited.digest);
         let missing =
             || ReplayError::Policy(format!("the policy `{}` is not kept here", cited.name));
         policies.push(Policy::parse(&cited.name, &found.ok_or_else(missing)?.text));

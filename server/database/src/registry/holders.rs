@@ -155,7 +155,7 @@ pub(crate) fn set_residency(
 }
 
 /// Regions as a graph's node has them.
-pub(super) fn regions_value(regions: &[Arc<str>]) -> Value {
+fn regions_value(regions: &[Arc<str>]) -> Value {
     match regions.is_empty() {
         true => Value::Null,
         false => Value::List(regions.iter().cloned().map(Value::String).collect()),

@@ -8,6 +8,7 @@
 //!                                                for how many microseconds history is kept, if not for ever; what share of answers is stated, and whether a query fails
 //!                                                without; from which group it was forked, and the last version of that
 //! (:Graph {standby, frozen})                    whether only administrators may name it, and why it takes no commits
+//! (:Graph {source})                             see the module `copies::lineage`
 //! (:InternalGraph {name, group, …})               a graph of the program's own, which earlier programs do not see
 //! (:Alias {name, group})                         another name of the graph of a group
 //! (:DroppedGraph {name, group})                  one that was, whose files may still be there, or is not whole yet
@@ -22,7 +23,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use retrograph_engine::{Collected, Engine, Parameters, QueryError, RunOptions};
+use retrograph_engine::{Collected, Engine, Parameters, QueryError, RunOptions, RuntimeError};
+use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::commit::CommitInfo;
 use retrograph_graph::ids::{ElementId, KeyId, NodeId, SystemTime, Version};
@@ -249,6 +251,19 @@ impl RegistryError {
                 matches!(&**error, QueryError::Commit(error) if is_unknown(error))
             }
             Self::Read(_) | Self::Malformed(_) => false,
+        }
+    }
+}
+
+impl From<RegistryError> for QueryError {
+    fn from(error: RegistryError) -> Self {
+        match error {
+            RegistryError::Read(error) => error.into(),
+            RegistryError::Commit(error) => Self::Commit(error),
+            RegistryError::Change(error) => *error,
+            error @ RegistryError::Malformed(_) => RuntimeError::argument(chain(&error))
+                .with_code(ErrorCode::Internal)
+                .into(),
         }
     }
 }
@@ -482,7 +497,7 @@ pub(crate) fn add(
     Ok(info)
 }
 
-/// Gives a group to a graph that is being made from another. It counts as dropped until [`add_fork`].
+/// Gives a group to a graph that is being made from another. It counts as dropped until the copy is listed.
 pub(crate) fn reserve(
     engine: &Engine,
     system: &Arc<Graph>,
@@ -504,70 +519,6 @@ pub(crate) fn reserve(
         incarnation: 1,
         created: MachineClock.now(),
     })
-}
-
-/// The tenant of the graph of a group, unless that is the default tenant.
-pub(crate) fn tenant_of(read: &GraphRead, group: u64) -> Result<Option<Arc<str>>, RegistryError> {
-    let [own, tenant] = [GROUP, "tenant"].map(|name| key(read, name));
-    for node in nodes(read, LABEL)? {
-        if property(read, node.into(), own)? == Value::Int(group.cast_signed())
-            && let Value::String(tenant) = property(read, node.into(), tenant)?
-        {
-            return Ok(Some(tenant));
-        }
-    }
-    Ok(None)
-}
-
-/// Adds a graph that was made from another. If that is here, the new one has its history up to a version, and its retention
-/// and policy of receipts. It gets its tenant and its access policies in the same commit. Its receipts are those of incarnation `own_since` and later ones.
-pub(crate) fn add_fork(
-    engine: &Engine,
-    system: &Arc<Graph>,
-    info: &GraphInfo,
-    origin: Option<(GroupId, Version)>,
-    (own_since, is_standby): (u64, bool),
-    (inheritance, residency, tenant): (&policies::Inheritance, &[Arc<str>], Option<Arc<str>>),
-    by: CommitInfo,
-) -> Result<(), RegistryError> {
-    let number =
-        |number: Option<u64>| number.map_or(Value::Null, |number| Value::Int(number.cast_signed()));
-    let text = "MATCH (reserved:DroppedGraph {group: $group}) DELETE reserved \
-                WITH count(*) AS reserved OPTIONAL MATCH (parent:Graph {group: $parent}) \
-                FOREACH (name IN [name IN [$tenant] WHERE name IS NOT NULL] | MERGE (:Tenant {name: name})) \
-                CREATE (:Graph {name: $name, tenant: $tenant, group: $group, incarnation: $incarnation, ownSince: $ownSince, standby: $standby, \
-                                created: $created, members: parent.members, residency: $residency, parent: $parent, forkedAt: $version, \
-                                retention: parent.retention, hotRetention: parent.hotRetention, coldStore: parent.coldStore, receipts: parent.receipts, \
-                                receiptsRequired: parent.receiptsRequired}) \
-                WITH count(*) AS made MATCH (r:Role) WHERE $parent IN r.receiptsOf \
-                SET r.receiptsOf = r.receiptsOf + $group";
-    let parameters = [
-        ("incarnation", number(Some(info.incarnation))),
-        ("ownSince", number(Some(own_since))),
-        (
-            "standby",
-            if is_standby {
-                Value::Bool(true)
-            } else {
-                Value::Null
-            },
-        ),
-        ("tenant", tenant.map_or(Value::Null, Value::String)),
-        ("residency", holders::regions_value(residency)),
-        ("name", Value::String(Arc::clone(&info.name))),
-        ("group", Value::Int(info.group.cast_signed())),
-        ("created", Value::Int(info.created.0)),
-        ("parent", number(origin.map(|(parent, _)| parent.0))),
-        ("version", number(origin.map(|(_, version)| version.0))),
-    ];
-    let text = format!("{}{text}", policies::Inheritance::GIVE);
-    change(
-        engine,
-        system,
-        by,
-        &text,
-        parameters.into_iter().chain(inheritance.parameters()),
-    )
 }
 
 /// The last version that the graphs of two groups have in common, if one was forked from the other, or both from a third.
@@ -609,27 +560,6 @@ fn common_among(
     })
 }
 
-/// Takes a graph off the list, with its aliases and what was granted on it: another one of that name begins with nothing.
-pub(crate) fn remove(
-    engine: &Engine,
-    system: &Arc<Graph>,
-    info: &GraphInfo,
-    by: CommitInfo,
-) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) WHERE NOT EXISTS { (:Hold {group: $group, state: 'active'}) } \
-                CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
-                CALL () { MATCH (a:Alias {group: $group}) DELETE a } \
-                DETACH DELETE g \
-                CREATE (:DroppedGraph {name: $name, group: $group}) \
-                WITH count(*) AS dropped WHERE dropped > 0 \
-                MATCH (grant:Grant {graph: $name}) DETACH DELETE grant";
-    let parameters = [
-        ("name", Value::String(Arc::clone(&info.name))),
-        ("group", Value::Int(info.group.cast_signed())),
-    ];
-    change(engine, system, by, text, parameters)
-}
-
 /// Takes an internal graph off the list.
 pub(crate) fn remove_internal(
     engine: &Engine,
@@ -645,24 +575,6 @@ pub(crate) fn remove_internal(
         text,
         [("group", Value::Int(info.group.cast_signed()))],
     )
-}
-
-/// Gives a graph another name, in what was granted on it too.
-pub(crate) fn rename(
-    engine: &Engine,
-    system: &Arc<Graph>,
-    info: &GraphInfo,
-    to: &str,
-    by: CommitInfo,
-) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) SET g.name = $to \
-                WITH count(*) AS renamed \
-                MATCH (grant:Grant {graph: $name}) SET grant.graph = $to";
-    let parameters = [
-        ("name", Value::String(Arc::clone(&info.name))),
-        ("to", to.into()),
-    ];
-    change(engine, system, by, text, parameters)
 }
 
 pub(crate) fn change<'p>(

@@ -7,22 +7,24 @@
 //! A policy without a `group` is of every graph. The last five properties describe a privilege of a role. A policy that is
 //! dropped or changed stays as a `FormerPolicy`, so that receipts that name it can be replayed, also after a restore.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphRead};
 use retrograph_graph::{RuleKind, Target};
-use retrograph_policy::Digest;
+use retrograph_policy::{Digest, ONLY_FORBID, Policy};
 use sha2::{Digest as _, Sha256};
 
 use super::{GROUP, NAME, RegistryError, key, nodes, property};
 use crate::Database;
 use crate::DatabaseError;
-use crate::Record;
+use crate::{Policies, Record};
 
 const CURRENT: &str = "Policy";
 const FORMER: &str = "FormerPolicy";
+/// What precedes the name of a role in Cedar.
+const ROLE: &str = "Role::\"";
 const KEYS: [&str; 9] = [
     GROUP, NAME, "text", "salt", "role", "effect", "action", "key", "segment",
 ];
@@ -61,7 +63,7 @@ impl StoredPolicy {
     /// Whether it may test a property of the elements that have one of some labels or types.
     #[must_use]
     pub fn tests(&self, names: &[Arc<str>], key: &str) -> bool {
-        let is_declared = retrograph_policy::Policy::parse(&self.name, &self.text)
+        let is_declared = Policy::parse(&self.name, &self.text)
             .is_ok_and(|it| it.properties().any(|it| it == key));
         // A privilege that tests something begins as in `FOR (n:Person) WHERE`. Cedar can name labels in many ways.
         let pattern = self
@@ -82,12 +84,44 @@ impl StoredPolicy {
          WHERE coalesce(p.group, -1) = coalesce(old.group, -1) REMOVE p:Policy SET p:FormerPolicy } \
          CALL () { UNWIND $added AS new CREATE (p:Policy) SET p = new } ";
 
-    /// The policies that were in force at a version of `system`, by name.
-    ///
-    /// # Errors
-    /// The system graph cannot be read.
-    pub fn all_at(system: &Arc<Graph>, version: Version) -> Result<Vec<Self>, RegistryError> {
-        labelled(&system.read_at(version)?, CURRENT)
+    /// The text of its denials alone, if it has any. A text that cannot be parsed counts as a denial, because it refuses every request.
+    pub(crate) fn denying_text(&self) -> Option<Arc<str>> {
+        let whole = Arc::clone(&self.text);
+        if let Some(privilege) = &self.privilege {
+            return (&*privilege.effect == "DENY").then_some(whole);
+        }
+        match Policy::parse(&self.name, &self.text) {
+            Ok(policy) if !policy.has_forbid() => None,
+            Ok(policy) if policy.has_permit() => Some(self.without_permits().text),
+            _ => Some(whole),
+        }
+    }
+
+    /// The policy as a copy inherits it if it has both `permit` and `forbid` statements.
+    pub(crate) fn without_permits(&self) -> Self {
+        let text = self.text.trim_start_matches('\u{feff}');
+        Self {
+            text: format!("{ONLY_FORBID}{text}").into(),
+            ..self.clone()
+        }
+    }
+
+    /// The policy with other names for some roles.
+    pub(crate) fn with_roles(&self, renamed: &HashMap<Arc<str>, Arc<str>>) -> Self {
+        let present = |name: &str| renamed.get(name).cloned().unwrap_or_else(|| name.into());
+        let mut policy = self.clone();
+        if let Some(privilege) = &mut policy.privilege {
+            privilege.role = present(&privilege.role);
+            return policy;
+        }
+        let mut parts = self.text.split(ROLE);
+        let mut text = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let (name, rest) = part.split_at(part.find('"').unwrap_or_default());
+            text.extend([ROLE, &present(name), rest]);
+        }
+        policy.text = text.into();
+        policy
     }
 
     /// By what receipts name its text.
@@ -178,65 +212,15 @@ fn labelled(read: &GraphRead, label: &str) -> Result<Vec<StoredPolicy>, Registry
     Ok(found)
 }
 
+/// The policies that a state of `system` stores, by name.
+pub(crate) fn current(read: &GraphRead) -> Result<Vec<StoredPolicy>, RegistryError> {
+    labelled(read, CURRENT)
+}
+
 /// The policies that are in force, and those that were.
 pub(crate) fn ever(system: &Arc<Graph>) -> Result<[Vec<StoredPolicy>; 2], RegistryError> {
     let read = system.read_latest();
     Ok([labelled(&read, CURRENT)?, labelled(&read, FORMER)?])
-}
-
-/// Where a fork or a restored graph gets its policies from.
-pub(crate) enum Inheritance {
-    /// From the graph of this group, as they are when the new graph is listed.
-    Graph(u64),
-    /// From a backup, whose graph is not here: those in force, and the former ones.
-    Backup([Vec<StoredPolicy>; 2]),
-}
-
-impl Inheritance {
-    /// The beginning of a statement that gives them to the graph of the group `$group`.
-    pub(super) const GIVE: &str = "CALL () { MATCH (old:Policy {group: $source}) CREATE (p:Policy) SET p = properties(old), p.group = $group } \
-         CALL () { UNWIND $policies AS old CREATE (p:Policy) SET p = old, p.group = $group } \
-         CALL () { UNWIND $former AS old CREATE (p:FormerPolicy) SET p = old, p.group = $group } ";
-
-    /// What a backup has for the graph of a group. Its policies on every graph become policies of that graph.
-    pub(crate) fn of_backup(system: &Arc<Graph>, group: u64) -> Result<Self, RegistryError> {
-        let [mut current, mut former] = ever(system)?;
-        current.retain(|policy| policy.is_of(group));
-        former.retain(|policy| policy.is_of(group));
-        let own = Vec::from_iter(
-            current
-                .iter()
-                .filter(|policy| policy.group.is_some())
-                .map(|policy| Arc::clone(&policy.name)),
-        );
-        for policy in &mut current {
-            if policy.group.is_none() && own.contains(&policy.name) {
-                policy.name = format!("{}.all", policy.name).into();
-            }
-        }
-        Ok(Self::Backup([current, former]))
-    }
-
-    /// Whether it brings policies that this database does not have.
-    pub(crate) fn brings_policies(&self) -> bool {
-        matches!(self, Self::Backup([current, _]) if !current.is_empty())
-    }
-
-    /// The parameters of [`Self::GIVE`].
-    pub(super) fn parameters(&self) -> [(&'static str, Value); 3] {
-        let (source, [current, former]) = match self {
-            Self::Graph(group) => (Value::Int(group.cast_signed()), &[const { Vec::new() }; 2]),
-            Self::Backup(policies) => (Value::Null, policies),
-        };
-        let list = |policies: &[StoredPolicy]| {
-            Value::List(policies.iter().map(StoredPolicy::to_value).collect())
-        };
-        [
-            ("source", source),
-            ("policies", list(current)),
-            ("former", list(former)),
-        ]
-    }
 }
 
 impl Database {
@@ -245,8 +229,14 @@ impl Database {
     /// # Errors
     /// One of them does, in a graph of which this member has a copy.
     pub fn check_testable(&self, policies: &[StoredPolicy]) -> Result<(), DatabaseError> {
+        let present = Policies::read(&self.system.graph().read_latest())?;
         for info in self.graphs()? {
-            let own = Vec::from_iter(policies.iter().filter(|policy| policy.is_of(info.group)));
+            let covers = |policy: &&StoredPolicy| {
+                let is_source = |group| present.copies_of(group).any(|copy| copy == info.group);
+                policy.is_of(info.group)
+                    || policy.group.is_some_and(is_source) && policy.denying_text().is_some()
+            };
+            let own = Vec::from_iter(policies.iter().filter(covers));
             let Some(graph) = own.first().and_then(|_| self.graph(&info.name).ok()) else {
                 continue;
             };

@@ -17,6 +17,7 @@ mod setting;
 mod write;
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::Fate;
 use retrograph_extension::{Extension, Registry};
 use retrograph_graph::value::Value;
 
@@ -30,6 +31,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+        registry.record("AccessApplied", Fate::Server)?;
         registry.procedures_for_users(procedures::entries());
         Ok(())
     }

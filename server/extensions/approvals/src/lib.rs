@@ -9,6 +9,7 @@ mod procedures;
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_extension::{Extension, FlagState, Registry};
+use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_identity::Arguments;
 
 pub use approval::{Approval, Request, decisions, in_person, take};
@@ -25,8 +26,8 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
-        registry.record::<Approval>()?;
-        registry.record::<StoredFlag>()?;
+        registry.record(Approval::LABEL, Fate::Server)?;
+        registry.record(StoredFlag::LABEL, Fate::Server)?;
         registry.procedures_for_users(procedures::entries());
         registry.procedures_for_users(flags::entries());
         registry.flags(|records, tenant, key| {

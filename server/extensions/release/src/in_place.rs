@@ -11,11 +11,11 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::rule::RuleDefinition;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, Isolation};
+use retrograph_server::Settings;
 
 use crate::change::{self, Discard, Part, with_retries};
 use crate::operator::{Operator, Recorded, Target};
 use crate::record::{Release, State, Way};
-use crate::settings::Settings;
 use crate::{int, refused};
 
 type Rules = Vec<Arc<RuleDefinition>>;
@@ -202,7 +202,7 @@ impl Operator<'_, '_> {
         let fields = [("hasSettings", Value::Bool(is_forward))];
         Ok(self
             .record(release, step, &fields, |records| {
-                before.change_to(&after, records, target.group)
+                before.change_to(&after, records, target.group, &target.graph)
             })?
             .0)
     }

@@ -19,7 +19,6 @@ mod operator;
 mod procedures;
 mod record;
 mod scorecard;
-mod settings;
 mod shadow;
 mod statistics;
 mod steps;
@@ -28,6 +27,7 @@ mod turns;
 
 use retrograph_errors::chain;
 use retrograph_extension::{Extension, Registry, Schedule};
+use retrograph_extension::{Fate, SystemRecord as _};
 use std::time::Duration;
 
 use retrograph_engine::{QueryError, RuntimeError};
@@ -43,7 +43,7 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
-        registry.record::<record::Release>()?;
+        registry.record(record::Release::LABEL, Fate::Stays)?;
         procedures::register(registry);
         // If this fails, a server tries again, and so does the next step of the release.
         let _ = thaw_abandoned(registry.database());

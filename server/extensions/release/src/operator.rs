@@ -14,10 +14,10 @@ use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph};
 use retrograph_identity::{DEFAULT_TENANT, Directory, Principal, UserAuthorizer};
+use retrograph_server::Settings;
 use retrograph_server::{Database, Records};
 
 use crate::record::{Field, Release};
-use crate::settings::Settings;
 use crate::{failed, int, refused};
 
 /// One call of a procedure `release.*`.

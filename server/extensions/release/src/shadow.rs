@@ -19,7 +19,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::Principal;
 use retrograph_receipt::{Answer, ReceiptId};
-use retrograph_server::StoredPolicy;
+use retrograph_server::Policies;
 use retrograph_server::{RecordedRequest, write_output};
 
 use crate::change::effect_of;
@@ -139,15 +139,15 @@ impl Operator<'_, '_> {
             self.database.system_graph(),
             [release.group, release.baseline()?, release.candidate()?],
         );
-        let policies = StoredPolicy::all_at(system, system.latest()).map_err(failed)?;
+        let policies = Policies::read(&system.read_latest())?;
         let (users, mut tally) = (
             self.users()?,
             Tally {
                 receipts: traffic.receipts,
                 has_policies: self.directory.is_none()
-                    && policies
+                    && groups
                         .iter()
-                        .any(|policy| groups.iter().any(|group| policy.is_of(*group))),
+                        .any(|group| policies.of(*group).next().is_some()),
                 ..Tally::default()
             },
         );

@@ -5,6 +5,7 @@ use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock as _, MachineClock};
 use retrograph_graph::rule::RuleKind;
 use retrograph_graph::value::Value;
+use retrograph_server::Settings;
 use sha2::{Digest as _, Sha256};
 
 use crate::change::{self, Part};
@@ -12,7 +13,6 @@ use crate::in_place::Footprint;
 use crate::operator::{Operator, Recorded};
 use crate::record::{Release, State, Way};
 use crate::scorecard::{Limits, Scorecard, Verdict};
-use crate::settings::Settings;
 use crate::switch::freeze;
 use crate::{failed, int, refused};
 
@@ -128,8 +128,13 @@ impl Operator<'_, '_> {
             &fields,
             |records| {
                 let settings = Settings::read(records, release.group, None)?;
-                groups.into_iter().try_for_each(|group| {
-                    Settings::read(records, group, None)?.change_to(&settings, records, group)
+                [&baseline, &candidate].into_iter().try_for_each(|fork| {
+                    Settings::read(records, fork.group, None)?.change_to(
+                        &settings,
+                        records,
+                        fork.group,
+                        &fork.graph,
+                    )
                 })
             },
         )?;

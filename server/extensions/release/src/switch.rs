@@ -9,11 +9,11 @@ use std::cell::RefCell;
 use retrograph_engine::QueryError;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
+use retrograph_server::Settings;
 use retrograph_server::{GraphChange, Records};
 
 use crate::operator::{Operator, Recorded, Target};
 use crate::record::{Release, State, Way};
-use crate::settings::Settings;
 use crate::{int, refused};
 
 /// A switch of aliases, in one direction.
@@ -156,16 +156,23 @@ impl Operator<'_, '_> {
         ];
         let switched = self.record(&release, step, &fields, |records| {
             if !is_frozen(records, from.group)? {
-                return Err(refused("the switch was given up by another leader of the cluster; run the step again"));
+                return Err(refused(
+                    "the switch was given up by another leader of the cluster; run the step again",
+                ));
             }
             if let Some(obstacle) = self.obstacle(records, &release, switch)? {
                 met.replace(Some(obstacle.clone()));
                 return Err(refused(obstacle));
             }
-            let text = "MATCH (old:Graph {group: $from}), (new:Graph {group: $to}) SET old.standby = true REMOVE new.standby, new.frozen \
-                        WITH new MATCH (a:Alias {group: $from}) SET a.group = new.group";
-            records.run(text, [("from", int(from.group)), ("to", int(to.group))])?;
-            freeze(records, from.group, Some(format!("graph `{}` has taken the place of `{}`; write through the alias `{}`", to.name, from.name, release.name)))?;
+            records.replace_graph(from.group, to.group)?;
+            freeze(
+                records,
+                from.group,
+                Some(format!(
+                    "graph `{}` has taken the place of `{}`; write through the alias `{}`",
+                    to.name, from.name, release.name
+                )),
+            )?;
             self.switch_flag(records, &release, switch.is_forward)
         });
         let Some(obstacle) = met.into_inner() else {

@@ -25,7 +25,7 @@ use retrograph_graph::ids::SystemTime;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_policy::PolicyError;
-use retrograph_server::StoredPolicy;
+use retrograph_server::Policies;
 use retrograph_server::{Database, DatabaseError};
 use sha2::{Digest, Sha256};
 
@@ -131,6 +131,19 @@ pub enum DirectoryError {
     NamedInPolicy {
         /// The role or the user.
         name: String,
+        /// The policy.
+        policy: Arc<str>,
+    },
+    /// A role is to be copied that a `forbid` names, which would not cover the copy.
+    #[error(
+        "the policy `{policy}` has a `forbid` that names the role `{role}`, and would not apply to a copy of that role; create the role \
+         `{copy}`, name it in that policy too, and then run CREATE OR REPLACE ROLE … AS COPY OF"
+    )]
+    CopyLiftsDenial {
+        /// The role.
+        role: String,
+        /// The name of the copy.
+        copy: String,
         /// The policy.
         policy: Arc<str>,
     },
@@ -287,7 +300,8 @@ impl Directory {
             is_read_only: true,
             ..RunOptions::default()
         };
-        let policies = StoredPolicy::all_at(&self.system, version).map_err(DatabaseError::from)?;
+        let read = self.system.read_at(version).map_err(QueryError::from)?;
+        let policies = Policies::read(&read).map_err(DatabaseError::from)?;
         read_snapshot(version, policies, |text| {
             self.query(text, Parameters::new(), &options)
         })
@@ -298,17 +312,9 @@ impl Directory {
     /// # Errors
     /// The system graph cannot be read.
     pub fn preview(&self, records: &Records<'_>) -> Result<Arc<Self>> {
-        let policies = records.run("MATCH (p:Policy) RETURN properties(p) ORDER BY p.name", [])?;
-        let policies = policies
-            .iter()
-            .map(StoredPolicy::of_record)
-            .collect::<Option<_>>();
+        let policies = Policies::read(&records.state()).map_err(DatabaseError::from)?;
         // No commit has a later version, so the snapshot is never read anew.
-        let snapshot = read_snapshot(
-            Version::MAX,
-            policies.ok_or(Malformed("a policy"))?,
-            |text| Ok(records.rows(text)?),
-        )?;
+        let snapshot = read_snapshot(Version::MAX, policies, |text| Ok(records.rows(text)?))?;
         Ok(Arc::new(Self::with(Arc::clone(&self.database), snapshot)))
     }
 
@@ -440,7 +446,7 @@ impl Directory {
 
 fn read_snapshot(
     version: Version,
-    policies: Vec<StoredPolicy>,
+    policies: Policies,
     rows: impl Fn(&str) -> Result<Vec<Vec<Output>>>,
 ) -> Result<Arc<Snapshot>> {
     let (users, roles) = (rows(snapshot::USERS)?, rows(snapshot::ROLES)?);

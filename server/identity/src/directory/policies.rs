@@ -68,6 +68,7 @@ impl Directory {
         let group = group_of(&snapshot, graph)?;
         let old = snapshot
             .policies
+            .stored
             .iter()
             .find(|old| old.group == group && *old.name == *name);
         if !is_to_be_written(old.is_some())? {
@@ -106,7 +107,7 @@ impl Directory {
         let group = group_of(&snapshot, graph)?;
         let old = snapshot
             .policies
-            .iter()
+            .in_force()
             .find(|old| old.group == group && *old.name == *name);
         let changes = PolicyChanges {
             removed: vec![old.ok_or_else(|| no_policy(name))?.clone()],
@@ -155,6 +156,26 @@ impl Directory {
         )
     }
 
+    /// Refuses to copy a role that a `forbid` names, unless that policy names the copy too.
+    pub(super) fn check_copyable(&self, snapshot: &Snapshot, role: &str, copy: &str) -> Result<()> {
+        for stored in snapshot
+            .policies
+            .stored
+            .iter()
+            .filter(|it| it.privilege.is_none())
+        {
+            let policy = self.compiled.of(stored)?;
+            if policy.forbids_by_name(role) && !policy.forbids_by_name(copy) {
+                return Err(DirectoryError::CopyLiftsDenial {
+                    role: role.to_owned(),
+                    copy: copy.to_owned(),
+                    policy: Arc::clone(&stored.name),
+                });
+            }
+        }
+        Ok(())
+    }
+
     /// Changes policies, and runs a statement in the same commit.
     pub(super) fn change_policies<'p>(
         &self,
@@ -164,6 +185,9 @@ impl Directory {
         text: &str,
         parameters: impl IntoIterator<Item = (&'p str, Value)>,
     ) -> Result<()> {
+        self.snapshot()?
+            .policies
+            .check_change(&changes.removed, &changes.added)?;
         if !changes.added.is_empty() {
             self.database.require_policy_format()?;
             self.database.check_testable(&changes.added)?;
@@ -220,7 +244,7 @@ pub fn new_policy(group: Option<u64>, name: &str, text: &str) -> StoredPolicy {
 pub(super) fn check_unnamed(snapshot: &Snapshot, name: &str) -> Result<()> {
     let mut written = snapshot
         .policies
-        .iter()
+        .in_force()
         .filter(|stored| stored.privilege.is_none());
     match written.find(|stored| stored.text.contains(&format!("\"{name}\""))) {
         Some(stored) => Err(DirectoryError::NamedInPolicy {

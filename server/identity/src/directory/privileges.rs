@@ -49,7 +49,8 @@ impl Directory {
     ) -> Result<()> {
         let _changing = self.changing.lock();
         let snapshot = self.snapshot()?;
-        let mut known = HashSet::<_>::from_iter(snapshot.policies.iter().filter_map(identity));
+        let mut known =
+            HashSet::<_>::from_iter(snapshot.policies.stored.iter().filter_map(identity));
         let mut added = privileges.expanded(&snapshot, effect, &privileges.graphs)?;
         added.retain(|policy| identity(policy).is_some_and(|identity| known.insert(identity)));
         for policy in &added {
@@ -86,7 +87,7 @@ impl Directory {
                     .filter_map(identity),
             );
         }
-        let mut removed = snapshot.policies.clone();
+        let mut removed = Vec::from_iter(snapshot.policies.in_force().cloned());
         removed.retain(|policy| identity(policy).is_some_and(|identity| named.contains(&identity)));
         self.change_privileges(
             actor,
@@ -152,6 +153,7 @@ pub(super) fn of_role(snapshot: &Snapshot, role: &str) -> Vec<StoredPolicy> {
     };
     snapshot
         .policies
+        .stored
         .iter()
         .filter(is_of_role)
         .cloned()

@@ -156,6 +156,7 @@ impl Directory {
         let mut grants = Vec::new();
         if let Some(other) = copy_of {
             known_role(&snapshot, other)?;
+            self.check_copyable(&snapshot, other, name)?;
             // What reaches beyond the tenant is not a grant, and is not copied.
             grants = snapshot.granted(&[other.into()]).0.to_vec();
             activity.push_str(&format!(" as copy of `{other}`"));

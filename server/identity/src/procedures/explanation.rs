@@ -60,8 +60,8 @@ fn rows(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let rule = |name: Arc<str>| {
         let stored = snapshot
             .policies
-            .iter()
-            .find(|policy| policy.name == name && policy.is_of(group));
+            .of(group)
+            .find(|policy| policy.name == name);
         stored
             .and_then(|policy| command(&snapshot, policy, false))
             .map_or(Value::String(name), Value::string)

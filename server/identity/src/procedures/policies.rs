@@ -42,6 +42,7 @@ pub(super) fn entries() -> Vec<Entry> {
             .gives("text", Type::String)
             .gives("cedar", Type::String)
             .gives("digest", Type::Bytes)
+            .gives("source", Type::String)
             .rows(list),
         Signature::new(Needs::ADMINISTER, "user.setAttributes", "Sets attributes of a user, which policies read as `principal.clearance`, for example. Null removes one, and those that are not named stay.")
             .takes("name", Type::String)
@@ -71,7 +72,12 @@ fn on_policy(name: &'static str, description: &'static str) -> Signature {
 fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let snapshot = call.directory.snapshot()?;
     let mut rows = Vec::new();
-    for (graph, policy) in readable(call, &snapshot) {
+    for Listed {
+        graph,
+        policy,
+        source,
+    } in readable(call, &snapshot)
+    {
         let written =
             command(&snapshot, policy, false).map_or_else(|| Arc::clone(&policy.text), Arc::from);
         rows.push(vec![
@@ -84,37 +90,51 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             Value::String(written),
             Value::String(Arc::clone(&policy.text)),
             Value::Bytes(policy.digest()[..].into()),
+            source.map_or(Value::Null, Value::String),
         ]);
     }
     Ok(rows)
 }
 
-/// All policies with the names of their graphs: by graph, those in Cedar first.
-pub(super) fn listed(snapshot: &Snapshot) -> Vec<(Arc<str>, &StoredPolicy)> {
-    let graph = |policy: &StoredPolicy| {
-        policy.group.map_or(Some(EVERY_GRAPH.into()), |group| {
-            snapshot.name_of(group).cloned()
+/// A policy with the name of its graph.
+pub(super) struct Listed<'s> {
+    pub graph: Arc<str>,
+    pub policy: &'s StoredPolicy,
+    /// The graph from which a copy inherits it.
+    source: Option<Arc<str>>,
+}
+
+/// All policies that are in force: by graph, those in Cedar first.
+pub(super) fn listed(snapshot: &Snapshot) -> Vec<Listed<'_>> {
+    let name = |group| snapshot.name_of(group).cloned();
+    let stored = snapshot.policies.stored.iter().map(|policy| (policy, None));
+    let inherited = snapshot
+        .policies
+        .inherited
+        .iter()
+        .map(|it| (&it.policy, name(it.source)));
+    let mut all = Vec::from_iter(stored.chain(inherited).filter_map(|(policy, source)| {
+        let graph = policy.group.map_or(Some(EVERY_GRAPH.into()), name)?;
+        Some(Listed {
+            graph,
+            policy,
+            source,
         })
-    };
-    let mut all = Vec::from_iter(
-        snapshot
-            .policies
-            .iter()
-            .filter_map(|policy| Some((graph(policy)?, policy))),
-    );
-    all.sort_by_cached_key(|(graph, policy)| (Arc::clone(graph), command(snapshot, policy, false)));
+    }));
+    all.sort_by_cached_key(|it| (Arc::clone(&it.graph), command(snapshot, it.policy, false)));
     all
 }
 
 /// The policies whose texts the caller may read. They may quote hidden data, so an auditor is not shown those of a graph of
 /// which they see only a part. An administrator is, because they have to be able to repair them.
-fn readable<'s>(call: &Call<'_, '_>, snapshot: &'s Snapshot) -> Vec<(Arc<str>, &'s StoredPolicy)> {
+fn readable<'s>(call: &Call<'_, '_>, snapshot: &'s Snapshot) -> Vec<Listed<'s>> {
     let caller = call.context.caller;
     let mut all = listed(snapshot);
     if let Some(authorizer) = caller.authorizer.as_ref().filter(|_| caller.is_confined) {
-        all.retain(|(graph, _)| {
+        let is_readable = |graph: &Arc<str>| {
             authorizer.may_see(graph) && caller.audits(graph) && !authorizer.is_restricted_on(graph)
-        });
+        };
+        all.retain(|it| is_readable(&it.graph) && it.source.as_ref().is_none_or(is_readable));
     }
     all
 }

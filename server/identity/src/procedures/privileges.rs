@@ -11,7 +11,7 @@ use retrograph_server::StoredPrivilege;
 
 use super::arguments::Arguments;
 use super::entry::{Call, Entry, Rows};
-use super::policies::listed;
+use super::policies::{Listed, listed};
 use crate::ForUsers;
 use crate::directory::{Privileges, command};
 
@@ -201,7 +201,7 @@ fn rows(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     };
     let (all, mut rows) = (listed(&snapshot), Vec::new());
     for user in users {
-        for (graph, policy) in &all {
+        for Listed { graph, policy, .. } in &all {
             // A denial may quote what it hides.
             let is_shown = |it: &&StoredPrivilege| {
                 user.is_none_or(|user| user.roles.contains(&it.role))

@@ -123,7 +123,7 @@ pub(super) fn policies(procedures: &Procedures) -> Option<Listing> {
     Some(Listing {
         procedure: Arc::clone(procedures.get("policy.list")?),
         shown: usize::MAX,
-        hidden: &["cedar", "digest"],
+        hidden: &["cedar", "digest", "source"],
     })
 }
 

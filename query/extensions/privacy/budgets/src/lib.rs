@@ -27,6 +27,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_extension::{Exposition, Extension, Kind, Registry};
+use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
 use retrograph_identity::Record;
 use retrograph_privacy::{Accountant, BasicComposition, Cost, PrivateRewriter};
@@ -66,8 +67,11 @@ pub struct Feature;
 
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
-        registry.record::<dataset::Declared>()?;
-        registry.record::<dataset::Release>()?;
+        registry.record(dataset::Declared::LABEL, Fate::Shared)?;
+        registry.record(dataset::Release::LABEL, Fate::Shared)?;
+        for label in ["PrivacyAllowance", "PrivacyBudget", "PrivacySpend"] {
+            registry.record(label, Fate::Shared)?;
+        }
         let budgets = Arc::new(Budgets {
             accountant: Box::new(BasicComposition),
             alerts: Default::default(),

@@ -27,6 +27,7 @@ use parking_lot::Mutex;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
 use retrograph_extension::{Extension, GraphChange, JobKind, Registry};
+use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
 use retrograph_psi::{Planner, PlannerSettings, PsiError, Signed, Statement};
 use retrograph_server::Database;
@@ -60,8 +61,8 @@ impl Extension for Feature {
             counts: metrics::Counts::default(),
             jobs: registry.job_kind("psi"),
         });
-        registry.record::<offer::Offer>()?;
-        registry.record::<history::RunRecord>()?;
+        registry.record(offer::Offer::LABEL, Fate::Stays)?;
+        registry.record(history::RunRecord::LABEL, Fate::Server)?;
         registry.objection(|records, group, change| {
             let is_offered = change == GraphChange::Switch
                 && !records

@@ -23,13 +23,15 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
 use retrograph_raft::{GroupId, take_over};
 
+use super::changes::NewCopy;
+use super::origin::Origin;
 use crate::cluster::fork_copies::CopyOrder;
 use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
-use crate::registry::policies::Inheritance;
-use crate::registry::{self, GraphInfo, doing};
+use crate::registry::{self, GraphInfo, RegistryError, doing};
 use crate::replication::Replication;
+use crate::typed_records::Field as _;
 
 /// How long a fork that a majority has waits for the other members.
 const LAST_VOTERS_TIME: Duration = Duration::from_secs(10);
@@ -116,20 +118,10 @@ impl Database {
         let version = moment
             .map(|moment| version_named(&read, original.now().0, moment).map_err(ForkError::from));
         let version = version.transpose().map_err(failed)?;
-        let incarnation_entry = self.incarnation_entry_of_copy(source, &parent, &original)?;
-        let (inheritance, ruling) = match self.has_listed(&parent)? {
-            true => (Inheritance::Graph(parent.group), self),
-            false => (
-                Inheritance::of_backup(source.system.graph(), parent.group)?,
-                source,
-            ),
-        };
-        let residency = ruling.residency_of(GroupId(parent.group))?;
-        self.check_region_of_copy(name, &residency)?;
-        let tenant = registry::tenant_of(&ruling.system.graph().read_latest(), parent.group)?;
-        if inheritance.brings_policies() || !residency.is_empty() {
-            self.require_policy_format()?;
-        }
+        let origin = Origin::find(self, source, &parent)?;
+        let incarnation_entry =
+            self.incarnation_entry_of_copy(source, origin, &parent, &original)?;
+        self.check_bequest(&parent, origin)?;
         let incarnation = original.identity().map_or(1, |of| of.incarnation + 1);
         // A fork does not show who asked what of its parent. A restored graph is the same one to its users.
         let own_since = match std::ptr::eq(self, source) {
@@ -161,16 +153,15 @@ impl Database {
             let is_shared = self.has_commit(GroupId(parent.group), &original, last)?;
             let _opening = self.opening.lock();
             self.check_free(to)?;
-            let origin = is_shared.then_some((GroupId(parent.group), last));
-            registry::add_fork(
-                &self.engine,
-                system,
-                &info,
-                origin,
-                (own_since, is_standby),
-                (&inheritance, &residency, tenant),
-                by,
-            )?;
+            let copy = NewCopy {
+                info: &info,
+                graph: &fork,
+                original: parent.group,
+                forked_at: is_shared.then_some(last),
+                own_since,
+                is_standby,
+            };
+            self.list_copy(&copy, origin, &by)?;
             Ok(fork)
         });
         // If the fork may be on the list, the thread for the places of graphs finds out, and uses or removes what there is.
@@ -191,6 +182,7 @@ impl Database {
     fn incarnation_entry_of_copy(
         &self,
         source: &Self,
+        origin: Origin<'_>,
         parent: &GraphInfo,
         original: &Graph,
     ) -> Result<Option<Wanted>, DatabaseError> {
@@ -213,7 +205,7 @@ impl Database {
         }
 
         Ok(Some(Wanted {
-            cause: match (is_fork, self.has_listed(parent)?) {
+            cause: match (is_fork, matches!(origin, Origin::Listed)) {
                 (true, _) => Cause::Fork,
                 (false, true) => Cause::Restore,
                 (false, false) => Cause::Replace,
@@ -223,12 +215,19 @@ impl Database {
         }))
     }
 
-    /// Whether a graph of this database, or of one of its backups, is here now.
-    fn has_listed(&self, info: &GraphInfo) -> Result<bool, DatabaseError> {
-        let listed = self.list()?;
-        Ok(listed
-            .of_group(GroupId(info.group))
-            .is_some_and(|it| it.created == info.created))
+    /// Refuses a copy that could not keep the residency or the policies of its origin here, before anything is copied.
+    fn check_bequest(&self, parent: &GraphInfo, origin: Origin<'_>) -> Result<(), DatabaseError> {
+        let bequest = self
+            .records()
+            .and_then(|records| origin.bequest(&records, parent.group));
+        let bequest = bequest.map_err(|error| RegistryError::Change(error.into()))?;
+        let residency =
+            Vec::from_value(&bequest.settings.property("residency")).unwrap_or_default();
+        self.check_region_of_copy(&parent.name, &residency)?;
+        match bequest.policies.is_empty() && residency.is_empty() {
+            true => Ok(()),
+            false => self.require_policy_format(),
+        }
     }
 
     /// Whether a commit of a graph is one of a group here, too, and with it all before it.
