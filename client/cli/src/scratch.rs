@@ -3,11 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use retrograph_graph::CommitInfo;
 use retrograph_server::{Database, OpenOptions};
 use tempfile::TempDir;
 
-use crate::failure::{Failure, Kind, chain};
+use crate::failure::{Failure, Kind};
 use crate::session::open_to_read;
 
 /// A temporary folder that only this user can read.
@@ -28,16 +27,9 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     Ok(open_to_read(from)?.back_up(to).map(drop)?)
 }
 
-/// Opens a copy, and cuts it off from the object stores of the original, to which it would otherwise move history.
+/// Opens a copy as a restored database that is not confirmed, and so leaves the object stores of the original alone.
 pub fn detach(copy: &Path) -> Result<Arc<Database>, Failure> {
     let database = Database::open(copy, OpenOptions::default())?;
-    let author = CommitInfo {
-        activity: Some("keep all history in this copy".into()),
-        ..CommitInfo::default()
-    };
-    let text = "MATCH (g:Graph) REMOVE g.coldStore, g.hotRetention, g.retention, g.members";
-    database
-        .change_records(&author, |records| records.run(text, []))
-        .map_err(|error| Failure::new(chain(&error)))?;
+    database.use_as_scratch()?;
     Ok(database)
 }

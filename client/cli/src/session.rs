@@ -38,6 +38,11 @@ pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
     open_with(data, Opening::ToRead)
 }
 
+/// Opens a data directory for a step of a restore. A backup becomes a restored database.
+pub fn take_over(data: &Path) -> Result<Arc<Database>, Failure> {
+    open_with(data, Opening::TakingOver)
+}
+
 /// Opens a data directory, or makes it.
 pub fn open_or_create(data: &Path) -> Result<Arc<Database>, Failure> {
     open_with(data, Opening::OrCreate)

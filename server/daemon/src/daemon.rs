@@ -83,6 +83,11 @@ impl OpenedDaemon {
             }
         };
         not_built::check_records(&database)?;
+        if let Err(refusal) = database.check_confirmed_or_scratch(
+            "admits only administrators, deletes nothing and makes no backups",
+        ) {
+            tracing::warn!("{refusal}");
+        }
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
             if let Some(member) = &member {

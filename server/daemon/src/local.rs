@@ -21,9 +21,11 @@ const VARIABLES: [&str; 4] = [
 /// How a data directory is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// The directory must exist.
+    /// The directory must exist. A backup is only read.
     Existing,
-    /// The directory is made if there is none.
+    /// The directory must exist. A backup becomes a restored database.
+    TakingOver,
+    /// The directory is made if there is none. A backup is only read.
     OrCreate,
     /// No byte of the directory changes.
     ToRead,
@@ -50,10 +52,18 @@ pub fn open(
     settings: &Settings,
 ) -> Result<Arc<Database>, DaemonError> {
     let database = match opening {
+        Opening::Existing | Opening::OrCreate if Database::is_kept_backup(path)? => {
+            Database::open_to_read(path)?
+        }
         Opening::Existing => Database::open(path, OpenOptions::default())?,
+        Opening::TakingOver => {
+            Database::notice_backup(path)?;
+            Database::open(path, OpenOptions::default())?
+        }
         Opening::OrCreate => Database::open(path, OpenOptions::creating())?,
         Opening::ToRead => Database::open_to_read(path)?,
     };
+    database.note_no_backup();
     not_built::check_records(&database)?;
     limit_queries(&database, &settings.engine)?;
     Host::load(&database, Environment::default(), &extensions(settings))

@@ -1,16 +1,15 @@
 //! The extension point for cold history. The crate `retrograph-cold` implements it.
 
 use std::error::Error;
-use std::fs::{self, File};
-use std::io::Write as _;
+use std::fs;
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::Graph;
 use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
-use retrograph_graph::kv::sync_directory;
 
-use crate::data_dir::DataDirError;
+use crate::data_dir::{DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
 
 /// The folder in which a backup directory has its own copies of cold files.
@@ -124,39 +123,54 @@ impl Database {
         graph: &Graph,
         backup: &Path,
     ) -> Result<(), DatabaseError> {
-        let folder = backup.join(COLD_FOLDER);
-        for file in &graph.tiers().files {
-            let path = folder.join(file.copy_name());
-            // A fork may have brought it already.
-            if path.exists() {
-                continue;
-            }
-            let bytes = self
-                .cold_tier()?
-                .read_file(file)
-                .map_err(|error| ColdTierError::Store(error.into()))?;
-            let write = || {
-                fs::create_dir_all(&folder)?;
-                let mut copy = File::create(&path)?;
-                copy.write_all(&bytes)?;
-                copy.sync_all()?;
-                sync_directory(&folder)
-            };
-            write().map_err(|error| DataDirError::io("write", &path, error))?;
-        }
-        Ok(())
+        keep_copies(graph, backup, |file| self.read_cold_file(file))
     }
 
-    /// Lets a fork or a restored graph share the cold files of its original, which is in the database `source`.
+    fn read_cold_file(&self, file: &ColdFile) -> Result<Vec<u8>, DatabaseError> {
+        let read = self.cold_tier()?.read_file(file);
+        Ok(read.map_err(|error| ColdTierError::Store(error.into()))?)
+    }
+
+    /// Lets a fork or a restored graph share the cold files of its original, which is in the database `source`. A restored database
+    /// keeps them in its folder until it is confirmed.
     pub(crate) fn adopt_cold_files(
         &self,
         copy: &Graph,
         source: &Self,
     ) -> Result<(), DatabaseError> {
-        if !copy.tiers().files.is_empty() {
-            self.cold_tier()?
-                .adopt(copy, &source.path().join(COLD_FOLDER))?;
+        let copies = source.path().join(COLD_FOLDER);
+        if copy.tiers().files.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        if !self.is_unconfirmed() {
+            return Ok(self.cold_tier()?.adopt(copy, &copies)?);
+        }
+        keep_copies(copy, self.path(), |file| {
+            match fs::read(copies.join(file.copy_name())) {
+                Err(error) if error.kind() == ErrorKind::NotFound => self.read_cold_file(file),
+                read => Ok(read.map_err(|error| DataDirError::io("read", &copies, error))?),
+            }
+        })
     }
+}
+
+/// Writes into a directory a copy of each cold file of a graph that it lacks.
+fn keep_copies(
+    graph: &Graph,
+    directory: &Path,
+    read: impl Fn(&ColdFile) -> Result<Vec<u8>, DatabaseError>,
+) -> Result<(), DatabaseError> {
+    let folder = directory.join(COLD_FOLDER);
+    for file in &graph.tiers().files {
+        let path = folder.join(file.copy_name());
+        // A fork may have brought it already.
+        if path.exists() {
+            continue;
+        }
+        let bytes = read(file)?;
+        let written =
+            fs::create_dir_all(&folder).and_then(|()| write_durably(&folder, &path, &bytes));
+        written.map_err(|error| DataDirError::io("write", &path, error))?;
+    }
+    Ok(())
 }

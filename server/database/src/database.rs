@@ -22,10 +22,10 @@ use retrograph_runtime::{Task, Tasks};
 
 pub(crate) use self::error::listed;
 pub use self::error::{DatabaseError, GroupError};
-use crate::StoredPolicy;
 use crate::backup::log_hold::{Archiving, LogHold};
 use crate::backup::marker::BackupNote;
 use crate::backup::repositories::Repositories;
+use crate::backup::restoration::AfterRestore;
 use crate::caches::{Caches, SharedCaches};
 use crate::cluster::auth_freshness::Clearance;
 use crate::cluster::clock::MemberClock;
@@ -100,6 +100,7 @@ pub struct Database {
     pub(crate) jobs: Jobs,
     pub(crate) objections: Objections,
     pub(crate) fates: Fates,
+    pub(crate) after_restore: AfterRestore,
     pub(crate) engine: Engine,
     pub(crate) groups: Groups,
     pub(crate) system: Arc<Group>,
@@ -345,6 +346,7 @@ impl Database {
             jobs: Jobs::default(),
             objections: Objections::default(),
             fates: Fates::default(),
+            after_restore: AfterRestore::default(),
             engine,
             groups,
             system,
@@ -731,8 +733,14 @@ impl Opening<'_> {
         group.stored_format = stored_format;
         group.hold = LogHold::new(self.archiving.clone());
         if self.directory.is_read_only() {
-            let path = self.directory.path().display();
-            graph.make_read_only(format!("{path} can only be read by this process"));
+            let path = self.directory.path();
+            graph.make_read_only(match Database::is_backup(path) {
+                true => format!(
+                    "{} is a backup, and can only be read; to use a copy of it, serve the copy",
+                    path.display()
+                ),
+                false => format!("{} can only be read by this process", path.display()),
+            });
         }
         Ok(Arc::new(group))
     }

@@ -4,19 +4,15 @@
 //!
 //! ```text
 //! (:Hold {id, case, group, fromTime, state})   `state` is 'active' or 'released'
-//! (:UnconfirmedHolds)                          the database was restored, and may lack holds that were placed later
 //! ```
 
 use std::sync::Arc;
 
-use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
 use crate::database::{Database, DatabaseError};
-use crate::registry::{self, GraphInfo, RegistryError, key, nodes, property};
-
-const UNCONFIRMED: &str = "UnconfirmedHolds";
+use crate::registry::{GraphInfo, RegistryError, key, nodes, property};
 
 /// A legal hold as `system` lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,11 +28,6 @@ pub struct HoldInfo {
     pub from: SystemTime,
     /// Whether it is still in force.
     pub is_active: bool,
-}
-
-/// Whether nothing may be given up until somebody confirms the holds of a restored database.
-pub(crate) fn are_unconfirmed(system: &Arc<Graph>) -> Result<bool, RegistryError> {
-    Ok(!nodes(&system.read_latest(), UNCONFIRMED)?.is_empty())
 }
 
 impl Database {
@@ -63,39 +54,6 @@ impl Database {
             }
         });
         holds.collect()
-    }
-
-    /// Whether the database was restored, and waits for somebody to confirm that it lacks no hold.
-    ///
-    /// # Errors
-    /// `system` cannot be read.
-    pub fn are_holds_unconfirmed(&self) -> Result<bool, RegistryError> {
-        are_unconfirmed(self.system.graph())
-    }
-
-    /// Stops retention and erasure in a database that has just been restored, if it has either.
-    pub(crate) fn unconfirm_holds(&self) -> Result<(), RegistryError> {
-        let system = self.system.graph();
-        let has_retention = registry::retention::all(system)?
-            .values()
-            .any(|periods| periods.total.is_some());
-        if !has_retention && nodes(&system.read_latest(), "Keyring")?.is_empty() {
-            return Ok(());
-        }
-        tracing::warn!(
-            "the restored database may lack legal holds that were placed after the backup; retention and erasure wait for `retrograph hold confirm`"
-        );
-        let by = registry::doing(
-            registry::own(),
-            "suspend retention and erasure after a restore".to_owned(),
-        );
-        registry::change(
-            &self.engine,
-            system,
-            by,
-            &format!("MERGE (:{UNCONFIRMED})"),
-            [],
-        )
     }
 
     /// Refuses to drop a graph that is under a hold.

@@ -54,6 +54,7 @@ pub use backup::assembly::Assembly;
 pub use backup::repositories::{
     BackupJob, BackupRequest, BackupStatistics, Repositories, RepositoryError, RestoreRequest,
 };
+pub use backup::restoration::{AtConfirmation, Confirmation, Outdated, Restoration};
 pub use backup::source::{Checkpoint, LogStretch};
 pub use caches::Caches;
 pub use cluster::auth_freshness::Use;

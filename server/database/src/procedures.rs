@@ -80,6 +80,7 @@ pub(crate) fn register(database: &Arc<Database>) {
         .chain(crate::copies::procedures::all(database))
         .chain(crate::aliases::procedures(database))
         .chain(crate::backup::procedures::all(database))
+        .chain(crate::backup::restoration::procedures(database))
     {
         database.engine().register_procedure(procedure);
     }

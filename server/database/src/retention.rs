@@ -14,10 +14,10 @@ use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_raft::{GroupId, MemberId};
 use retrograph_runtime::{Round, Schedule, Task, Tasks};
 
+use crate::backup::restoration::are_holds_unconfirmed;
 use crate::cold::ColdTierError;
 use crate::database::{Database, DatabaseError};
 use crate::health::report;
-use crate::holds;
 use crate::maintenance::Groups;
 use crate::registry::retention::{self, Periods};
 use crate::registry::{RegistryError, doing};
@@ -320,7 +320,7 @@ impl Database {
                 hold.from.datetime()
             )),
             None => self.are_holds_unconfirmed()?.then(|| {
-                "the database was restored, so no history is given up before `retrograph hold confirm`".to_owned()
+                "the database was restored, so no history is given up before `retrograph restore confirm`".to_owned()
             }),
         })
     }
@@ -375,7 +375,7 @@ impl Database {
 
 /// Moves the horizons of the open graphs that this member leads.
 fn move_horizons(system: &Arc<Graph>, groups: &Groups) -> Result<(), RegistryError> {
-    if holds::are_unconfirmed(system)? {
+    if are_holds_unconfirmed(system)? {
         return Ok(());
     }
     let now = system.now();

@@ -19,7 +19,8 @@ pub use retrograph_engine::functions::Signature;
 pub use retrograph_runtime::metrics::{Exposition, Kind};
 pub use retrograph_runtime::{Backoff, Round, Schedule};
 pub use retrograph_server::{
-    DurableJob, Fate, GraphChange, JobKind, JobStart, JobState, RunningJob, SystemRecord, record,
+    DurableJob, Fate, GraphChange, JobKind, JobStart, JobState, Outdated, RunningJob, SystemRecord,
+    record,
 };
 pub use statement::{Ending, Statement};
 

@@ -10,7 +10,9 @@ use retrograph_graph::CommitInfo;
 use retrograph_identity::{Authenticator, Entry, Rows};
 use retrograph_runtime::metrics::Exposition;
 use retrograph_runtime::{Round, Schedule};
-use retrograph_server::{Database, Fate, GraphChange, JobKind, JobStep, Records};
+use retrograph_server::{
+    Confirmation, Database, Fate, GraphChange, JobKind, JobStep, Outdated, Records,
+};
 
 use crate::{
     Call, Environment, FlagState, Host, Members, Serving, Statement, UnderPolicy, procedure,
@@ -109,6 +111,19 @@ impl<'r> Registry<'r> {
         + 'static,
     ) {
         self.database.object_by(Arc::new(objection));
+    }
+
+    /// Adds to what `restore confirm` lists as possibly outdated.
+    pub fn outdated_by_restore(&self, outdated: Outdated) {
+        self.database.outdated_by_restore(outdated);
+    }
+
+    /// Adds a function that is called before and after a restored database is confirmed.
+    pub fn at_confirmation(
+        &self,
+        hook: impl Fn(&Database, Confirmation) -> Result<(), QueryError> + Send + Sync + 'static,
+    ) {
+        self.database.at_confirmation(Arc::new(hook));
     }
 
     /// Adds a kind of job that runs on one member. Any member then lists and cancels its jobs, and gives their manifests.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use retrograph_graph::ids::SystemTime;
+use retrograph_server::DatabaseError;
 
 use crate::failures::FailureLog;
 use crate::permits::{Permit, Permits};
@@ -57,6 +58,9 @@ pub enum LoginError {
         /// How long to wait.
         wait: Duration,
     },
+    /// The user is recognised, but the database admits only administrators.
+    #[error(transparent)]
+    Unconfirmed(DatabaseError),
     /// It cannot be looked up.
     #[error("users cannot be looked up")]
     Directory(#[from] DirectoryError),
@@ -107,8 +111,26 @@ impl Authenticator {
     /// Recognises a client at an address.
     ///
     /// # Errors
-    /// If it is not recognised, or must wait.
+    /// If it is not recognised, or must wait. A restored database, whose users may have been revoked since its backup, admits only
+    /// administrators until it is confirmed.
     pub fn authenticate(
+        &self,
+        credentials: &Credentials,
+        address: Option<IpAddr>,
+        now: SystemTime,
+    ) -> Result<Principal, LoginError> {
+        let principal = self.recognise(credentials, address, now)?;
+        if !principal.is_operator {
+            let admitted = self
+                .directory
+                .database()
+                .check_confirmed_or_scratch("admits only administrators");
+            admitted.map_err(LoginError::Unconfirmed)?;
+        }
+        Ok(principal)
+    }
+
+    fn recognise(
         &self,
         credentials: &Credentials,
         address: Option<IpAddr>,

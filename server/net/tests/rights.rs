@@ -23,7 +23,7 @@ const READING: &[&str] = &[
      "graph.verify", "graph.versions", "policy.list", "policy.privileges", "policy.why", "user.attributes",
     "role.list", "role.members", "server.load", "server.slowQueries", "tenant.list", "user.current", "user.grants", "user.list",
     "job.list", "job.manifest", "copilot.ask", "copilot.check", "copilot.list", "view.list", "view.suggest",
-    "release.list", "access.export", "usage.forecast", "usage.gaps", "usage.hintEffect", "usage.hints", "usage.jobs", "usage.movements",
+    "release.list", "restore.outdated", "access.export", "usage.forecast", "usage.gaps", "usage.hintEffect", "usage.hints", "usage.jobs", "usage.movements",
     "usage.records", "usage.totals", "usage.why",
 ];
 

@@ -204,6 +204,7 @@ impl Backups {
 
     /// Opens a repository for writing. If it is new and there is no key, this makes one and returns its file.
     fn open_with_new_key(&self, url: &str) -> Result<(Repository, Option<PathBuf>)> {
+        self.database.check_confirmed("writes to no repository")?;
         let (access, mut new_key) = (&self.options.access, None);
         let path = access.key_path(self.database.path());
         let repository = Repository::open_to_write(
@@ -371,6 +372,13 @@ fn await_turn<'a>(turn: &'a Mutex<()>, job: &Job) -> Result<MutexGuard<'a, ()>> 
 const HOLDS_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Backups {
+    /// The state of the configured repository, unless the database is a restored copy that leaves it alone.
+    fn configured(&self) -> Option<&Arc<Status>> {
+        self.status
+            .get()
+            .filter(|_| !self.database.is_unconfirmed())
+    }
+
     /// Brings the archive up to date before a graph is restored from it.
     fn archive_for(&self, request: &RestoreRequest) -> Result<(), RepositoryError> {
         let Some(status) = self
@@ -457,7 +465,7 @@ impl Repositories for Backups {
     }
 
     fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError> {
-        let Some(status) = self.status.get() else {
+        let Some(status) = self.configured() else {
             return Ok(None);
         };
         let catalog = Catalog::read(&self.open_to_write(&status.schedule.url)?)?;
@@ -469,8 +477,7 @@ impl Repositories for Backups {
     }
 
     fn has_archive(&self) -> bool {
-        self.status
-            .get()
+        self.configured()
             .is_some_and(|status| status.is_archiving())
     }
 
@@ -479,7 +486,7 @@ impl Repositories for Backups {
     }
 
     fn record_holds(&self) -> Result<(), RepositoryError> {
-        let (Some(status), Some(backups)) = (self.status.get(), self.this.upgrade()) else {
+        let (Some(status), Some(backups)) = (self.configured(), self.this.upgrade()) else {
             return Ok(());
         };
         let (url, (done, outcome)) = (status.schedule.url.clone(), mpsc::channel());

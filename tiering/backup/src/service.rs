@@ -9,7 +9,7 @@ use parking_lot::{Condvar, Mutex};
 use retrograph_engine::CancelToken;
 use retrograph_errors::chain;
 use retrograph_runtime::{Backoff, Round, Task, Waker};
-use retrograph_server::BackupStatistics;
+use retrograph_server::{BackupStatistics, Database};
 use tracing::{error, info, warn};
 
 use crate::archive::{Archiver, Run};
@@ -262,6 +262,11 @@ impl Connection {
     }
 }
 
+/// A member that has just joined does not know yet which database it is, and a restored database may be a copy for a drill.
+fn may_write(database: &Database) -> bool {
+    database.system_graph().identity().is_some() && !database.is_unconfirmed()
+}
+
 fn start_archiver(
     backups: &Arc<Backups>,
     status: &Arc<Status>,
@@ -300,9 +305,7 @@ fn archive(
             state.rounds_asked
         };
         let begun = name::now();
-        // A member that has just joined does not know yet which database it is.
-        let is_known = backups.database.system_graph().identity().is_some();
-        let outcome = is_known.then(|| {
+        let outcome = may_write(&backups.database).then(|| {
             connection.attempt(|repository| archiver.round(&backups.database, repository))
         });
         let mut state = status.state.lock();
@@ -355,9 +358,9 @@ fn start_scheduler(backups: &Arc<Backups>, status: &Arc<Status>) -> io::Result<T
     };
     let mut connection = Connection::new(backups, status, "backup", "the scheduled backup");
     backups.database.tasks().start(schedule, move |_| {
-        match scheduler.backups.database.system_graph().identity() {
-            Some(_) => connection.attempt(|repository| scheduler.step(repository)),
-            None => Ok(()),
+        match may_write(&scheduler.backups.database) {
+            true => connection.attempt(|repository| scheduler.step(repository)),
+            false => Ok(()),
         }
     })
 }

@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use retrograph_engine::QueryError;
+use retrograph_extension::Outdated;
 use retrograph_extension::{Extension, Members, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::CommitInfo;
@@ -76,6 +77,20 @@ impl Custody {
         }
         registry.procedures_for_users([holds::release_entry(&custody)]);
         registry.procedures_for_users(escrow::entries());
+        registry.outdated_by_restore(Outdated {
+            what: "legal holds",
+            pattern: "(:Hold {state: 'active'})",
+            advice: "Place again the holds that were placed later; see SHOW HOLDS.",
+        });
+        registry.outdated_by_restore(Outdated {
+            what: "erasures",
+            pattern: "(:Erasure)",
+            advice: "Request again the later erasures that were still deferred, and restore the keyring; see erasure.list().",
+        });
+        let own = Arc::clone(&custody);
+        registry.at_confirmation(move |database, moment| {
+            holds::at_confirmation(&own, database, moment)
+        });
         // The database itself refuses to drop or prune a graph that is under a hold.
         registry.objection(|records, group, change| {
             let key = [("group", group.to_value()), ("state", "active".into())];

@@ -389,7 +389,7 @@ fn a_backup_of_the_keyring_that_a_copy_has_written_does_not_make_an_erasure_fina
         let copy = site.restored();
         copy.restore_keyring();
         let copy = copy.reopened();
-        copy.owner("system", "CALL hold.confirm()");
+        copy.owner("system", "CALL restore.confirm()");
         for id in erased_in_copy {
             assert_eq!(copy.erase("g", *id), "final,[]");
         }

@@ -230,7 +230,11 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
 
     let restored = site.restored();
     restored.restore_keyring();
-    assert!(restored.erase("g", 2).contains("retrograph hold confirm"));
+    assert!(
+        restored
+            .erase("g", 2)
+            .contains("retrograph restore confirm")
+    );
     restored.release(&early);
     assert!(
         restored
@@ -238,10 +242,12 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
                 "system",
                 "CALL graph.retentionCuts('g', duration('P1D')) YIELD warning"
             )
-            .contains("hold confirm")
+            .contains("restore confirm")
     );
     assert_eq!(site.saved_keyring("keys").epoch(), 1);
-    assert_eq!(restored.user("root", "CALL hold.confirm()"), "0,true");
+    let confirm =
+        "CALL restore.confirm() YIELD what, count WHERE what = 'legal holds' RETURN count";
+    assert_eq!(restored.user("root", confirm), "0");
     assert_eq!(restored.emails("g"), "p1@example.org;null;p3@example.org");
     assert_eq!(site.saved_keyring("keys").epoch(), 2);
 }

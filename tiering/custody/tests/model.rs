@@ -218,7 +218,7 @@ fn play(seed: u64, steps: u32, done: &mut BTreeSet<&'static str>) {
                 drop(graph);
                 site = site.restored();
                 site.restore_keyring();
-                site.user("root", "CALL hold.confirm()");
+                site.user("root", "CALL restore.confirm()");
                 model.data = model.backup.take().unwrap();
                 "restore"
             }

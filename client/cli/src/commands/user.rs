@@ -17,7 +17,7 @@ use retrograph_server::MemberIdentity;
 use crate::failure::{Failure, Kind, chain};
 use crate::owner::act_as_owner_of;
 use crate::remote::ask_member;
-use crate::session::open;
+use crate::session::take_over;
 use crate::terminal;
 
 /// `retrograph user …`
@@ -74,7 +74,7 @@ fn reset_here(
     name: &str,
     password: Option<Secret>,
 ) -> Result<Reset, Failure> {
-    let database = open(data)?;
+    let database = take_over(data)?;
     let directory =
         Directory::open(Arc::clone(&database)).map_err(|error| Failure::new(chain(&error)))?;
     let reset = reset_password(&directory, data, actor, name, password)

@@ -4,6 +4,9 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use retrograph_errors::chain;
+use retrograph_graph::CommitInfo;
+
 use crate::failure::Failure;
 use crate::interrupt::interruptible;
 use crate::scratch;
@@ -16,7 +19,7 @@ pub fn show(data: &Path) -> Result<(), Failure> {
     let folder = scratch::folder("retrograph-demo")?;
     let copy = folder.path().join("data");
     scratch::copy(data, &copy)?;
-    scratch::detach(&copy)?.flush()?;
+    confirm(&copy)?;
     let script = folder.path().join("all.sh");
     std::fs::File::create(&script)
         .and_then(|mut file| file.write_all(SCRIPT.as_bytes()))
@@ -47,4 +50,19 @@ pub fn show(data: &Path) -> Result<(), Failure> {
             "a step of the demo has failed; its message is above",
         )),
     }
+}
+
+/// Makes the copy a database of its own, in which the script can erase and back up. It moves no history to the stores of the original.
+fn confirm(copy: &Path) -> Result<(), Failure> {
+    let database = scratch::detach(copy)?;
+    let author = CommitInfo {
+        activity: Some("keep all history in this copy".into()),
+        ..CommitInfo::default()
+    };
+    let text = "MATCH (g:Graph) REMOVE g.coldStore, g.hotRetention, g.retention";
+    database
+        .change_records(&author, |records| records.run(text, []))
+        .and_then(|_| database.confirm_restore(author))
+        .map_err(|error| Failure::new(chain(&error)))?;
+    Ok(database.flush()?)
 }

@@ -121,8 +121,9 @@ impl Assembly {
         let Self {
             log,
             directory,
-            note,
+            mut note,
         } = self;
+        note.is_restored = true;
         let (path, groups) = (directory.path().to_owned(), directory.groups());
         drop((log, directory));
         sync_directory(&groups).map_err(|error| DataDirError::io("write", &groups, error))?;

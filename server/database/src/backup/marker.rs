@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use retrograph_graph::ids::Version;
+use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_graph::kv::sync_directory;
 use retrograph_raft::GroupId;
@@ -16,8 +16,12 @@ use crate::cluster::member::MemberIdentity;
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
 use crate::receipts::has_keys;
+use crate::registry::SYSTEM_GROUP;
 
 const FILE: &str = "BACKUP";
+
+/// An empty file that saves looking again whether a directory without keys is an old backup.
+const NO_BACKUP_FILE: &str = "NO-BACKUP";
 
 /// What a backup has. Backups of programs before format 6 have no such note.
 #[derive(Default, Serialize, Deserialize)]
@@ -26,6 +30,9 @@ pub(crate) struct BackupNote {
     pub groups: BTreeMap<u64, Copied>,
     /// The graphs that were on other members.
     pub missing: Vec<String>,
+    /// Whether the directory was restored from a repository in order to be used, and is not kept as a backup.
+    #[serde(default)]
+    pub is_restored: bool,
 }
 
 /// How far the copy of a graph goes.
@@ -77,7 +84,11 @@ impl BackupNote {
         let due: HashMap<_, _> = directory.all_groups()?.into_iter().map(wanted).collect();
         let database = Database::open_directory(directory, options, None, Turning::Due(due))?;
         database.check_checksums(crate::database::SYSTEM)?;
-        database.unconfirm_holds()?;
+        let through = self
+            .groups
+            .get(&SYSTEM_GROUP.0)
+            .map(|it| SystemTime(it.through));
+        database.record_restore(through)?;
         for info in database.graphs()? {
             database.check_checksums(&info.name)?;
         }
@@ -90,7 +101,7 @@ impl BackupNote {
         let removed = fs::remove_file(&path).and_then(|()| sync_directory(directory));
         removed.map_err(|error| DataDirError::io("remove", &path, error))?;
         tracing::info!(
-            "the backup is a database of its own now, and its graphs are new incarnations"
+            "the backup is a database of its own now, and its graphs are new incarnations; it is a copy until `retrograph restore confirm`"
         );
         Ok(database)
     }
@@ -103,27 +114,52 @@ impl Database {
         path.join(FILE).exists()
     }
 
-    /// Marks a directory that is about to be served as a backup, if a program before format 6 made it as one. Such a
-    /// backup has receipts or records of signing keys, but not the keys.
+    /// Whether a directory is a backup that commands must leave as it is, whichever release has made it.
+    ///
+    /// # Errors
+    /// If it is a data directory without keys that cannot be read.
+    pub fn is_kept_backup(path: &Path) -> Result<bool, DatabaseError> {
+        let known = path.join(NO_BACKUP_FILE);
+        match Self::is_backup(path) {
+            true => Ok(BackupNote::read(path)?.is_some_and(|note| !note.is_restored)),
+            false => Ok(!known.exists() && Self::is_unmarked_backup(path)?),
+        }
+    }
+
+    /// Notes that this database is no backup, so that [`Self::is_kept_backup`] need not open it.
+    pub fn note_no_backup(&self) {
+        let known = self.path().join(NO_BACKUP_FILE);
+        if !(self.is_read_only() || has_keys(self.path()) || known.exists()) {
+            // Without the file, the next command only takes longer.
+            let _ = fs::File::create(known);
+        }
+    }
+
+    /// Marks a directory that is about to become a database as a backup, if a program before format 6 made it as one.
     ///
     /// # Errors
     /// If it is a data directory without keys that cannot be read or written.
     pub fn notice_backup(path: &Path) -> Result<(), DatabaseError> {
-        if !DataDir::exists(path)
-            || has_keys(path)
-            || Self::is_backup(path)
-            || MemberIdentity::read(path)?.is_some()
+        if !Self::is_backup(path)
+            && Self::is_unmarked_backup(path)?
+            && !DataDir::open(path, false)?.is_read_only()
         {
-            return Ok(());
-        }
-        let database = Self::open_to_read(path)?;
-        let is_backup = database.system.graph().incarnation_entries().is_empty()
-            && database.has_statements()?;
-        drop(database);
-        if is_backup && !DataDir::open(path, false)?.is_read_only() {
             BackupNote::default().write(path)?;
         }
         Ok(())
+    }
+
+    /// Whether a program before format 6 made a directory as a backup. Such a backup has receipts or records of signing keys, but not
+    /// the keys.
+    fn is_unmarked_backup(path: &Path) -> Result<bool, DatabaseError> {
+        if !DataDir::exists(path) || has_keys(path) || MemberIdentity::read(path)?.is_some() {
+            return Ok(false);
+        }
+        let database = Self::open_to_read(path)?;
+        Ok(
+            database.system.graph().incarnation_entries().is_empty()
+                && database.has_statements()?,
+        )
     }
 
     /// Whether some graph has a receipt or a record. A graph that cannot be opened says so when it is used.

@@ -6,6 +6,7 @@ pub(crate) mod log_hold;
 pub(crate) mod marker;
 pub(crate) mod procedures;
 pub(crate) mod repositories;
+pub(crate) mod restoration;
 mod restore;
 pub(crate) mod source;
 

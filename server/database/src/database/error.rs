@@ -182,6 +182,11 @@ pub enum DatabaseError {
         /// The name of the denial.
         policy: Arc<str>,
     },
+    /// A restored database is to do what has to wait for its confirmation.
+    #[error(
+        "this database was restored, and {0} until an administrator runs `retrograph restore confirm`"
+    )]
+    Unconfirmed(&'static str),
     /// A graph without a source is to be detached.
     #[error("graph `{0}` is not attached to a source: it is no copy, or has been detached already")]
     NotAttached(Arc<str>),

@@ -117,6 +117,13 @@ impl Approval {
         key: &[(&'static str, Value)],
     ) -> Result<Vec<Self>, QueryError> {
         let mut found = records.find::<Self>(key)?;
+        // A request from before a restore may have been used or refused after the backup.
+        if let Some(restore) = records.last_restore()? {
+            let end = restore.time.min(MachineClock.now());
+            for approval in found.iter_mut().filter(|it| it.requested <= restore.time) {
+                approval.expires = approval.expires.min(end);
+            }
+        }
         found.sort_by_key(|approval| Reverse(approval.requested));
         Ok(found)
     }
@@ -252,7 +259,7 @@ impl Request<'_> {
         );
         let (_, version) = call.directory.change_records(&call.actor(), &activity, |records| {
             let key = [("requester", (*approval.requester).into()), ("state", "pending".into())];
-            let pending = records.find::<Approval>(&key)?;
+            let pending = Approval::matching(records, &key)?;
             if pending.iter().filter(|pending| pending.expires > now).count() >= PENDING_MAX {
                 return Err(refused(format!("you have {PENDING_MAX} pending requests; wait until one is decided or expires")));
             }
@@ -268,7 +275,7 @@ pub(crate) fn find(
     id: &str,
     may_see: impl Fn(&Approval) -> bool,
 ) -> Result<Approval, QueryError> {
-    let found = records.find(&[("id", id.into())])?;
+    let found = Approval::matching(records, &[("id", id.into())])?;
     let found = found.into_iter().find(may_see);
     found.ok_or_else(|| {
         refused(format!(

@@ -8,6 +8,7 @@ mod flags;
 mod procedures;
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::Outdated;
 use retrograph_extension::{Extension, FlagState, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_identity::Arguments;
@@ -28,6 +29,16 @@ impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
         registry.record(Approval::LABEL, Fate::Server)?;
         registry.record(StoredFlag::LABEL, Fate::Server)?;
+        registry.outdated_by_restore(Outdated {
+            what: "open approvals",
+            pattern: "(a:Approval WHERE a.state IN ['pending', 'approved'])",
+            advice: "Those from before the restore have expired. Request again what is still needed.",
+        });
+        registry.outdated_by_restore(Outdated {
+            what: "flags",
+            pattern: "(:Flag)",
+            advice: "Repeat later changes; see flag.list().",
+        });
         registry.procedures_for_users(procedures::entries());
         registry.procedures_for_users(flags::entries());
         registry.flags(|records, tenant, key| {

@@ -81,6 +81,9 @@ impl Tiering {
         if !graph.is_leading() {
             return Err(CommitError::NotLeading.into());
         }
+        if let Some(database) = self.database.upgrade() {
+            database.check_confirmed("writes to no cold store")?;
+        }
         let is_due = due(policy, graph)?.is_some_and(|until| until > graph.tiers().boundary);
         let job = self.jobs.begin(JobStart {
             graph: Some(&policy.graph),
@@ -175,9 +178,10 @@ impl Tiering {
         Ok(!tiers.files.is_empty() && !is_tidy)
     }
 
-    /// Does what is due for the graphs that this member leads. What fails is logged, and tried again in the next round.
+    /// Does what is due for the graphs that this member leads. What fails is logged, and tried again in the next round. A restored
+    /// database leaves the stores of its original alone until it is confirmed.
     fn round(&self, go_on: &dyn Fn() -> bool) -> Result<(), TierError> {
-        let Some(database) = self.database.upgrade() else {
+        let Some(database) = self.database.upgrade().filter(|it| !it.is_unconfirmed()) else {
             return Ok(());
         };
         for policy in database.tier_policies()?.iter().take_while(|_| go_on()) {

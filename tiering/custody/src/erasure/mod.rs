@@ -136,7 +136,7 @@ fn obstacles(records: &Records<'_>, erasure: &Erasure) -> Result<Vec<String>, Qu
     obstacles.extend(
         unconfirmed
             .first()
-            .map(|_| "`retrograph hold confirm` after the restore".to_owned()),
+            .map(|_| "`retrograph restore confirm`".to_owned()),
     );
     Ok(obstacles)
 }

@@ -18,7 +18,7 @@ use retrograph_server::{
     write_parameters,
 };
 
-pub(crate) use self::procedures::{procedures, release_entry};
+pub(crate) use self::procedures::{at_confirmation, procedures, release_entry};
 use crate::custody::own;
 use crate::procedure::{failed, int};
 

@@ -14,7 +14,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{CommitError, Graph, GraphError};
 use retrograph_identity::{Entry, ForUsers, Rows};
-use retrograph_server::{Database, Field, Record, SystemRecord, datetime};
+use retrograph_server::{Confirmation, Database, Field, Record, SystemRecord, datetime};
 use tracing::warn;
 
 use super::{HoldRecord, Terms, entry_of, named, reconcile, register};
@@ -75,15 +75,6 @@ pub(crate) fn procedures() -> Vec<Declared> {
         ],
         body: list,
     };
-    let confirm = Declared {
-        name: "hold.confirm",
-        needs: Needs::ADMINISTER,
-        description: "Says that a restored database has all legal holds that are in force, so that retention and erasure go on.",
-        parameters: Vec::new(),
-        required: 0,
-        results: vec![("holds", Type::Integer), ("wasWaiting", Type::Boolean)],
-        body: confirm,
-    };
     // A server whose users log in replaces it.
     let release = Declared {
         name: RELEASE,
@@ -103,7 +94,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
             ))
         },
     };
-    vec![place, list, confirm, release]
+    vec![place, list, release]
 }
 
 /// The first version of a period. An instant before the graph stands for its beginning.
@@ -280,32 +271,22 @@ fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     holds.iter().map(row).collect()
 }
 
-fn confirm(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
-    let database = call.database;
+/// Lists the holds that the graphs of a restored database have before it is confirmed, and afterwards does what has waited.
+pub(crate) fn at_confirmation(
+    custody: &Custody,
+    database: &Database,
+    moment: Confirmation,
+) -> Result<(), QueryError> {
+    if moment == Confirmation::Made {
+        go_on(custody);
+        return Ok(());
+    }
     for info in database.graphs().map_err(failed)? {
         // Only the holds of open graphs are reconciled. One that is on other members is open there.
         let _ = database.graph(&info.name);
     }
-    let changing = call.custody.changing.lock();
-    reconcile(database)?;
-    let by = call.by("confirm the legal holds of the restored database".to_owned());
-    let (marks, _) = database.change_records(&by, |records| {
-        records.run(
-            "MATCH (u:UnconfirmedHolds) DELETE u RETURN {found: true}",
-            [],
-        )
-    })?;
-    drop(changing);
-    go_on(call.custody);
-    let active = database
-        .holds()
-        .map_err(failed)?
-        .into_iter()
-        .filter(|hold| hold.is_active);
-    Ok(vec![vec![
-        int(active.count() as u64),
-        Value::Bool(!marks.is_empty()),
-    ]])
+    let _changing = custody.changing.lock();
+    reconcile(database)
 }
 
 /// Does what has waited. The call itself has succeeded, so a failure is only logged, and the service tries again.

@@ -113,7 +113,7 @@ pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, 
     let keyring = keyring.map_err(text_of)?;
     if database.are_holds_unconfirmed().map_err(text_of)? {
         // The restored database may be a copy for a drill, and the backup that of an original which still runs.
-        return Err("the database was restored, and leaves the backup of the keyring alone until `retrograph hold confirm`".to_owned());
+        return Err("the database was restored, and leaves the backup of the keyring alone until `retrograph restore confirm`".to_owned());
     }
     let written = backup::write(custody, &keyring, &settings, &mut probes)?;
     backup::remove_former(custody, &keyring, (&settings, &written), &mut probes)?;

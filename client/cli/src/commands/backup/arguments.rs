@@ -9,7 +9,7 @@ use retrograph_engine::AsOf;
 use retrograph_graph::ids::{SystemTime, Version};
 
 use crate::moment::parse_instant;
-use crate::options::{Location, ServerArguments, location, url};
+use crate::options::{ListingArguments, Location, ServerArguments, location, url};
 use crate::output::Format;
 
 fn moment(text: &str) -> Result<AsOf, String> {
@@ -164,15 +164,20 @@ pub enum BackupAction {
 /// `retrograph restore`
 #[derive(Debug, Args)]
 #[command(
+    args_conflicts_with_subcommands = true,
+    subcommand_negates_reqs = true,
+    disable_help_subcommand = true,
     after_help = "One graph comes back with its history, beside the graphs that are there. Without a graph, everything in a \
     repository is restored into the new directory of --data, which is then served or made a cluster. The same command resumes an \
     interrupted restore. A backup directory has to be on the machine of the member that leads.\n\n\
     Example: retrograph restore s3://bucket/prod harbor --as-of 2027-01-10T12:00:00Z --into harbor-jan --data ./data"
 )]
 pub struct RestoreArguments {
+    #[command(subcommand)]
+    pub action: Option<RestoreAction>,
     /// The URL of a repository, or a backup directory
-    #[arg(value_name = "URL|DIR", value_parser = location())]
-    pub location: Location,
+    #[arg(value_name = "URL|DIR", value_parser = location(), required = true)]
+    pub location: Option<Location>,
     /// The graph in it [default: everything]
     pub graph: Option<String>,
     /// The name it gets [default: the one it has]
@@ -194,4 +199,22 @@ pub struct RestoreArguments {
     pub repository: RepositoryArguments,
     #[command(flatten)]
     pub server: ServerArguments,
+}
+
+/// What follows a restore of everything.
+#[derive(Debug, Subcommand)]
+pub enum RestoreAction {
+    /// List what may be outdated in a restored database, and end its state as a copy
+    #[command(
+        after_help = "Until it is confirmed, a restored database admits only administrators, deletes nothing, and writes nothing to the \
+        repository, the cold stores or the keyring's backup. Do not confirm a copy whose original is still in use.\n\n\
+        Example: retrograph restore confirm --data ./restored"
+    )]
+    Confirm {
+        /// Only list what may be outdated
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        listing: ListingArguments,
+    },
 }

@@ -13,10 +13,11 @@ use retrograph_backup::{Backups, RepositoryKey};
 use retrograph_engine::AsOf;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
+use retrograph_server::Database;
 use retrograph_server::Repositories;
 use retrograph_server::{BackupRequest, MemberIdentity, RestoreRequest};
 
-use self::arguments::{BackupAction, RepositoryArguments, RestoreArguments};
+use self::arguments::{BackupAction, RepositoryArguments, RestoreAction, RestoreArguments};
 use self::repository::options;
 use crate::failure::{Failure, Kind, chain};
 use crate::moment::format_instant;
@@ -25,7 +26,7 @@ use crate::output::{Format, Printer};
 use crate::past::literal;
 use crate::query::QueryArguments;
 use crate::remote::{Connection, Place};
-use crate::session::{open, open_to_look};
+use crate::session::{open, open_to_look, take_over};
 use crate::{query, terminal};
 
 /// Runs the action. `place` finds the database.
@@ -190,7 +191,14 @@ pub fn restore(
     place: &dyn Fn(&ServerArguments) -> Place,
     arguments: &RestoreArguments,
 ) -> Result<(), Failure> {
-    let (location, url) = (&arguments.location, name_of(&arguments.location)?);
+    if let Some(RestoreAction::Confirm { dry_run, listing }) = &arguments.action {
+        return confirm(&place(&listing.server), *dry_run, listing.output);
+    }
+    let location = arguments
+        .location
+        .as_ref()
+        .ok_or_else(|| Failure::of(Kind::Usage, "name a repository or a backup directory"))?;
+    let url = name_of(location)?;
     let Some(graph) = &arguments.graph else {
         let refusal = match (location, &arguments.server.server) {
             (Location::Repository(_), None) => {
@@ -255,6 +263,30 @@ pub fn restore(
             Ok(())
         }
     }
+}
+
+/// Runs `retrograph restore confirm`.
+fn confirm(place: &Place, is_dry_run: bool, output: Format) -> Result<(), Failure> {
+    if let Place::Here(data) = place
+        && Database::is_kept_backup(data)?
+    {
+        if is_dry_run {
+            let message = format!(
+                "{} is still a backup; serve a copy of it, and run this command on the copy",
+                data.display()
+            );
+            return Err(Failure::of(Kind::Usage, message));
+        }
+        take_over(data)?.flush()?;
+    }
+    let procedure = if is_dry_run { "outdated" } else { "confirm" };
+    let call = QueryArguments {
+        graph: Some("system".to_owned()),
+        text: Some(format!("CALL restore.{procedure}()")),
+        output,
+        ..QueryArguments::default()
+    };
+    query::run(place, call)
 }
 
 fn restore_call(request: &RestoreRequest) -> String {

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use retrograph_graph::value::Value;
 
-use super::{Locate, StepArguments, System, list, optional, print_rows};
+use super::{Locate, StepArguments, System, list, optional};
 use crate::failure::Failure;
 use crate::options::ListingArguments;
 use crate::parameters::{Pair, parse_pair};
@@ -32,9 +32,6 @@ pub enum HoldAction {
         #[command(flatten)]
         step: StepArguments,
     },
-    /// Say that a restored database has all holds that are in force, so that retention and erasure go on
-    #[command(after_help = "Example: retrograph hold confirm")]
-    Confirm(ListingArguments),
 }
 
 /// `retrograph hold place`
@@ -69,7 +66,6 @@ pub fn run(locate: Locate<'_>, action: &HoldAction) -> Result<(), Failure> {
     match action {
         HoldAction::Place(arguments) => place(locate, arguments),
         HoldAction::List(listing) => list(&locate(&listing.server), "SHOW HOLDS", listing.output),
-        HoldAction::Confirm(listing) => print_rows(locate, "CALL hold.confirm()", [], listing),
         HoldAction::Release { id, reason, step } => {
             let parameters = [
                 ("id", id.as_str().into()),

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::Outdated;
 use retrograph_extension::{Exposition, Extension, Kind, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
@@ -72,6 +73,11 @@ impl Extension for Feature {
         for label in ["PrivacyAllowance", "PrivacyBudget", "PrivacySpend"] {
             registry.record(label, Fate::Shared)?;
         }
+        registry.outdated_by_restore(Outdated {
+            what: "privacy budgets",
+            pattern: "(:PrivacyBudget)",
+            advice: "They are frozen, because later spends are missing. Reopen them with privacy.reopen.",
+        });
         let budgets = Arc::new(Budgets {
             accountant: Box::new(BasicComposition),
             alerts: Default::default(),

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
+use retrograph_extension::Outdated;
 use retrograph_extension::{Extension, GraphChange, JobKind, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
@@ -63,6 +64,11 @@ impl Extension for Feature {
         });
         registry.record(offer::Offer::LABEL, Fate::Stays)?;
         registry.record(history::RunRecord::LABEL, Fate::Server)?;
+        registry.outdated_by_restore(Outdated {
+            what: "offers to partners",
+            pattern: "(:PsiOffer)",
+            advice: "They are not served until they are made again; see psi.offers().",
+        });
         registry.objection(|records, group, change| {
             let is_offered = change == GraphChange::Switch
                 && !records
