@@ -4,6 +4,7 @@ use std::process::Command;
 
 use retrograph_backup::{Backups, Job, Point};
 use retrograph_engine::AsOf;
+use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_server::{Database, OpenOptions, Repositories};
@@ -114,6 +115,9 @@ fn a_restored_database_archives_to_the_same_repository() {
         .restore_everything(&data, &as_of(first), false, &Job::default())
         .unwrap();
     site.database = Database::open(&data, OpenOptions::default()).unwrap();
+    site.database
+        .confirm_restore(CommitInfo::default())
+        .unwrap();
     site.backups = Backups::attach(site.database.clone(), site.options.clone(), None);
     let service = site.archive();
     site.write(10);

@@ -235,7 +235,6 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
             .erase("g", 2)
             .contains("retrograph restore confirm")
     );
-    restored.release(&early);
     assert!(
         restored
             .owner(
@@ -247,7 +246,7 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
     assert_eq!(site.saved_keyring("keys").epoch(), 1);
     let confirm =
         "CALL restore.confirm() YIELD what, count WHERE what = 'legal holds' RETURN count";
-    assert_eq!(restored.user("root", confirm), "0");
+    assert_eq!(restored.user("root", confirm), "1");
     assert_eq!(restored.emails("g"), "p1@example.org;null;p3@example.org");
     assert_eq!(site.saved_keyring("keys").epoch(), 2);
 }

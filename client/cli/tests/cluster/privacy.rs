@@ -187,6 +187,7 @@ fn a_pack_gives_the_spending_and_a_restore_freezes_the_budgets_until_two_people_
         folder.join("data/admin.credential"),
     )
     .expect("copied");
+    server.retrograph.run(&["restore", "confirm"]).success();
     server.start();
     assert!(query(&server, &older(4)).failure(1).contains("frozen"));
     let reopen = "CALL privacy.reopen('neo4j', 'no query ran after the backup')";

@@ -285,6 +285,7 @@ fn a_partner_with_a_file_asks_over_tls_and_verifies_the_receipt() {
     let data = server.retrograph.directory().join("data");
     fs::remove_dir_all(&data).unwrap();
     fs::rename(server.retrograph.directory().join("copy"), &data).unwrap();
+    server.retrograph.run(&["restore", "confirm"]).success();
     server.start();
     let url = server.running().grpc.clone();
     let count = asking(
