@@ -266,3 +266,54 @@ def test_policies_of_the_past_lack_a_later_denial(database):
     assert_equal(
         [hidden(database, "lock_fork", "admin", clause) for clause in (before, during, now())], [set(), {"Heron"}, {"Ibis"}]
     )
+
+
+def test_a_copy_that_was_dropped_before_its_source_gets_the_later_denials(database):
+    create(database, "dock")
+    fork(database, "dock", "dock_fork")
+    backup = database.back_up("dock_fork")
+    database.administer("DROP DATABASE dock_fork", denial("dock", "Heron"), "DROP DATABASE dock")
+    database.restore(backup, "dock_fork", "dock_fork")
+    assert_hidden(database, dock_fork={"Heron"})
+
+
+def test_a_restore_gives_no_privilege_of_a_dropped_role_to_its_namesake(database):
+    create(database, "quay")
+    database.administer("CREATE ROLE porter", "GRANT MATCH {*} ON GRAPH quay NODES Heron TO porter")
+    backup = database.back_up("quay")
+    database.administer("DROP DATABASE quay", "DROP ROLE porter", "CREATE ROLE porter")
+    database.restore(backup, "quay", "quay")
+    assert_equal(sources(database, "quay"), [])
+
+
+def test_a_replaced_graph_brings_the_denials_of_its_successor_to_another_database(on_server, on_cluster, database):
+    other = on_cluster if database is on_server else on_server
+    add_users(other)
+    create(database, "pier")
+    database.run("CREATE ALIAS jetty FOR DATABASE pier")
+    database.start_release("jetty")
+    database.promote("jetty")
+    database.run(denial("jetty", "Heron"))
+    other.restore(database.back_up("pier"), "pier", "foreign_pier")
+    assert_hidden(other, foreign_pier={"Heron"})
+
+
+def test_a_role_is_copied_only_if_the_same_is_forbidden_to_the_copy(database):
+    create(database, "barge")
+    database.administer("CREATE ROLE skipper", "CREATE ROLE deckhand")
+    copy = "CREATE OR REPLACE ROLE deckhand AS COPY OF skipper"
+    set_policy(database, "barge", forbid("Ibis", "skipper"), forbid("Tern", "deckhand"))
+    with refusal("`forbid` that names the role"):
+        database.run(copy)
+    set_policy(database, "barge", forbid("Ibis", "skipper"), forbid("Ibis", "deckhand"))
+    database.run(copy)
+
+
+def test_an_access_file_does_not_take_a_later_fork_from_its_tenant(database):
+    program = database.program
+    database.administer("CREATE DATABASE ferry", "CALL tenant.create('line')", "CALL tenant.assignGraph('line', 'ferry')")
+    (program.folder / "tenants.toml").write_text(program.run("access export --only tenants"))
+    fork(database, "ferry", "ferry_fork")
+    program.refuses("is a copy of a tenant's graph", "access apply tenants.toml --yes")
+    database.run("CALL tenant.assignGraph('main', 'ferry_fork')")
+    program.run("access apply tenants.toml --yes")

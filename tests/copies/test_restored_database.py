@@ -96,6 +96,8 @@ def test_a_restored_database_is_a_copy_until_it_is_confirmed(original, medium):
         for graph in "harbor", "trial":
             assert_equal(database.run(OLD_COUNT, graph), original.old_count)
         database.run("CREATE (:Note)", "harbor")
+        database.start_release("spare")
+        database.run("CALL release.remove('spare')")
         for command in "graph drop spare", "tier run harbor", f"backup create {copy.url('repository')}":
             copy.refuses("restore confirm", command)
         assert_approval_is_void(database, original.hold)

@@ -207,14 +207,16 @@ impl Policy {
         self.set.policies().any(|statement| is_forbid(&statement))
     }
 
-    /// Whether one of its `forbid` statements has a name as a string, as in `Role::"name"`.
+    /// Whether a `forbid` statement names a role as a string, as in `Role::"name"`, and nothing says the same of a second role. That is
+    /// said by the same statement if it names both, or by one that differs only in the name.
     #[must_use]
-    pub fn forbids_by_name(&self, name: &str) -> bool {
-        let quoted = format!("\"{name}\"");
-        stacker::grow(STACK_BYTES, || {
-            let mut forbids = self.set.policies().filter(is_forbid);
-            forbids.any(|statement| statement.to_string().contains(&quoted))
-        })
+    pub fn forbids_only_to(&self, role: &str, other: &str) -> bool {
+        let [role, other] = [role, other].map(|name| format!("\"{name}\""));
+        let forbids = self.set.policies().filter(is_forbid);
+        let texts: Vec<_> =
+            stacker::grow(STACK_BYTES, || forbids.map(ToString::to_string).collect());
+        let mut naming = texts.iter().filter(|text| text.contains(&role));
+        naming.any(|text| !text.contains(&other) && !texts.contains(&text.replace(&role, &other)))
     }
 
     /// Whether the scope of one of its statements includes an action.

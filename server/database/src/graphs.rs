@@ -105,7 +105,7 @@ impl Database {
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         let listed = self.known(name)?;
-        self.check_confirmed_or_scratch("drops no graph")?;
+        self.check_droppable_after_restore(&listed)?;
         // A restored graph has its holds in its own log. This also waits for an election.
         let graph = self.current_graph(name).ok();
         self.check_not_held(&listed)?;

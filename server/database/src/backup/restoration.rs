@@ -18,7 +18,7 @@ use retrograph_graph::{CommitInfo, Graph, GraphRead};
 
 use crate::database::{Database, DatabaseError};
 use crate::procedures::{author, open};
-use crate::registry::{self, RegistryError, doing, key, nodes, property};
+use crate::registry::{self, GraphInfo, RegistryError, doing, key, nodes, property};
 use crate::system_records::Records;
 use crate::typed_records::datetime;
 
@@ -197,6 +197,20 @@ impl Database {
                 Err(DatabaseError::Unconfirmed(refusal))
             }
             _ => Ok(()),
+        }
+    }
+
+    /// Refuses to drop a restored graph before the confirmation. A graph that was made since, such as a fork for a release, lacks no hold.
+    pub(crate) fn check_droppable_after_restore(
+        &self,
+        graph: &GraphInfo,
+    ) -> Result<(), DatabaseError> {
+        match self
+            .unconfirmed()?
+            .is_some_and(|restoration| graph.created > restoration.time)
+        {
+            true => Ok(()),
+            false => self.check_confirmed_or_scratch("drops no restored graph"),
         }
     }
 

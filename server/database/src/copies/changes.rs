@@ -56,7 +56,7 @@ impl Records<'_> {
 }
 
 impl Database {
-    fn change_graphs<T>(
+    pub(super) fn change_graphs<T>(
         &self,
         by: &CommitInfo,
         work: impl Fn(&Records<'_>) -> Result<T, QueryError>,
@@ -141,7 +141,7 @@ impl Database {
                         CALL () { MATCH (p:Policy {group: $group}) REMOVE p:Policy SET p:FormerPolicy } \
                         CALL () { MATCH (a:Alias {group: $group}) DELETE a } \
                         CALL () { MATCH (grant:Grant {graph: $name}) DETACH DELETE grant } \
-                        CREATE (:DroppedGraph {name: $name, group: $group, source: g.source}) \
+                        CREATE (:DroppedGraph {name: $name, group: $group, source: coalesce(g.source, $group)}) \
                         DETACH DELETE g";
             records.run(text, graph()).map(|_| true)
         })

@@ -97,6 +97,18 @@ impl<'p> Denials<'p> {
     }
 }
 
+/// The policies of the graph of a group among some, with the denials that it lacks of some sources.
+pub(super) fn with_denials(
+    stored: &[StoredPolicy],
+    group: u64,
+    sources: impl Iterator<Item = u64>,
+) -> Vec<StoredPolicy> {
+    let inherited = Denials::among(stored).lacking(group, sources);
+    let own = stored.iter().filter(|policy| policy.is_of(group)).cloned();
+    own.chain(inherited.into_iter().map(|it| it.policy))
+        .collect()
+}
+
 impl Policies {
     /// Reads them from a state of `system`.
     ///

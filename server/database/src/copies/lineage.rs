@@ -7,7 +7,7 @@
 //! A detached copy is its own source. A dropped graph remains a link between its source and its copies. Unlike `parent`, which says
 //! where a history came from, the source changes: when a copy takes the place of a graph, that graph becomes a copy of it.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use retrograph_engine::QueryError;
@@ -27,15 +27,17 @@ pub(super) struct Lineage {
     pub copies: BTreeMap<u64, bool>,
     /// The names of the graphs that are not dropped.
     pub names: HashMap<u64, Arc<str>>,
+    /// The copies and the dropped graphs of which a release without sources has left the records.
+    unlinked: BTreeSet<u64>,
 }
 
 impl Lineage {
     pub fn read(read: &GraphRead) -> Result<Self, RegistryError> {
         let mut lineage = Self::default();
-        let keys = ["group", "source", "name", "standby"].map(|name| key(read, name));
+        let keys = ["group", "source", "name", "standby", "parent"].map(|name| key(read, name));
         for (label, is_listed) in [("Graph", true), ("DroppedGraph", false)] {
             for node in nodes(read, label)? {
-                let [group, source, name, standby] =
+                let [group, source, name, standby, parent] =
                     keys.map(|key| property(read, node.into(), key));
                 let (Value::Int(number), Value::String(name)) = (group?, name?) else {
                     return Err(RegistryError::Malformed(node));
@@ -44,7 +46,11 @@ impl Lineage {
                 if is_listed {
                     lineage.names.insert(group, name);
                 }
-                if let Value::Int(source) = source?
+                let source = source?;
+                if source.is_null() && !(is_listed && parent?.is_null()) {
+                    lineage.unlinked.insert(group);
+                }
+                if let Value::Int(source) = source
                     && source != number
                 {
                     lineage.sources.insert(group, source.cast_unsigned());
@@ -55,6 +61,21 @@ impl Lineage {
             }
         }
         Ok(lineage)
+    }
+
+    /// The source of the graph of a group, which is the graph itself if it is attached to none.
+    fn source_of(&self, group: u64) -> u64 {
+        self.sources.get(&group).copied().unwrap_or(group)
+    }
+
+    fn hand_over(&mut self, group: u64, successor: u64) {
+        if self.sources_of(group).any(|source| source == successor) {
+            return;
+        }
+        match self.sources.insert(group, successor) {
+            Some(source) => self.sources.insert(successor, source),
+            None => self.sources.remove(&successor),
+        };
     }
 
     /// The source of the graph of a group, the source of that, and so on.
@@ -73,32 +94,49 @@ impl Records<'_> {
 
     /// Makes a graph a copy of its successor, which gets the source that the graph had.
     pub(super) fn hand_over(&self, group: u64, successor: u64) -> Result<(), QueryError> {
-        let lineage = Lineage::read(&self.state())?;
-        if lineage.sources_of(group).any(|source| source == successor) {
-            return Ok(());
-        }
-        let source = lineage.sources_of(group).next();
-        self.set_source(successor, source.unwrap_or(successor))?;
-        self.set_source(group, successor)
+        let mut lineage = Lineage::read(&self.state())?;
+        lineage.hand_over(group, successor);
+        [group, successor]
+            .into_iter()
+            .try_for_each(|group| self.set_source(group, lineage.source_of(group)))
     }
 }
 
 impl Database {
-    /// Gives the copies that a release without sources has made their parents as sources. A parent that is on standby may have been
-    /// replaced by the copy, which then gets none.
-    pub(crate) fn link_copies(&self) -> Result<(), RegistryError> {
-        let read = self.system.graph().read_latest();
-        let keys = ["parent", "source"].map(|name| key(&read, name));
-        for node in nodes(&read, "Graph")? {
-            let [parent, source] = keys.map(|key| property(&read, node.into(), key));
-            if !parent?.is_null() && source?.is_null() {
-                let text = "MATCH (g:Graph) WHERE g.parent IS NOT NULL AND g.source IS NULL \
-                            SET g.source = CASE WHEN EXISTS { (:Graph {group: g.parent, standby: true}) } THEN g.group ELSE g.parent END";
-                let by =
-                    registry::doing(registry::own(), "link copies to their sources".to_owned());
-                return registry::change(&self.engine, self.system.graph(), by, text, []);
+    /// The lineage with the links that a release without sources has left out. They follow from the parents in the history of `system`,
+    /// and from the releases that were promoted by alias.
+    pub(super) fn completed_lineage(&self, records: &Records<'_>) -> Result<Lineage, QueryError> {
+        let mut lineage = Lineage::read(&records.state())?;
+        if lineage.unlinked.is_empty() {
+            return Ok(lineage);
+        }
+        let mut parents = self.former_parents()?;
+        parents.retain(|group, _| lineage.unlinked.contains(group));
+        lineage.sources.extend(parents);
+        let text = "MATCH (r:Release {state: 'promoted', way: 'alias'}) RETURN r {.group, .candidate} ORDER BY r.number";
+        for release in records.run(text, [])? {
+            if lineage.unlinked.contains(&release.count("candidate")) {
+                lineage.hand_over(release.count("group"), release.count("candidate"));
             }
         }
-        Ok(())
+        Ok(lineage)
+    }
+
+    /// Stores the links that a release without sources has left out.
+    pub(crate) fn link_copies(&self) -> Result<(), RegistryError> {
+        if Lineage::read(&self.system.graph().read_latest())?
+            .unlinked
+            .is_empty()
+        {
+            return Ok(());
+        }
+        let by = registry::doing(registry::own(), "link copies to their sources".to_owned());
+        self.change_graphs(&by, |records| {
+            let (stored, completed) = (Lineage::read(&records.state())?, self.completed_lineage(records)?);
+            let moved = completed.sources.keys().filter(|group| stored.source_of(**group) != completed.source_of(**group));
+            let links = stored.unlinked.iter().chain(moved).map(|group| Value::list([*group, completed.source_of(*group)].map(int)));
+            let text = "MATCH (g:Graph|DroppedGraph) UNWIND [link IN $links WHERE link[0] = g.group] AS link SET g.source = link[1]";
+            records.run(text, [("links", Value::List(links.collect()))]).map(drop)
+        })
     }
 }

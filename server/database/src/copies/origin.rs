@@ -8,6 +8,8 @@ use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{NodeId, Version};
 use retrograph_graph::value::Value;
 
+use super::denials::with_denials;
+use super::lineage::Lineage;
 use super::{Policies, Settings, int};
 use crate::database::Database;
 use crate::registry::policies::{self, StoredPolicy};
@@ -41,26 +43,18 @@ impl<'b> Origin<'b> {
         graph: &GraphInfo,
     ) -> Result<Self, RegistryError> {
         let system = database.system.graph();
-        let read = system.read_latest();
-        let is_listed_at = |version| {
-            let mut listed = GraphInfo::all_at(system, version)?.into_iter();
-            Ok::<_, RegistryError>(
-                listed.any(|it| (it.group, it.created) == (graph.group, graph.created)),
-            )
-        };
-        if is_listed_at(read.version())? {
+        let (read, is_it) = (system.read_latest(), |it: &GraphInfo| {
+            (it.group, it.created) == (graph.group, graph.created)
+        });
+        if GraphInfo::all_at(system, read.version())?.iter().any(is_it) {
             return Ok(Self::Listed);
         }
-        for node in nodes(&read, "DroppedGraph")? {
-            // A copy has such a node while it is made, too, but that one is deleted when the copy is listed.
-            if property(&read, node.into(), key(&read, "group"))? == int(graph.group)
-                && let Some(Version(dropped @ 1..)) = read.next_change(node.into(), Version(0))?
-                && is_listed_at(Version(dropped - 1))?
-            {
-                return Ok(Self::Dropped(Version(dropped - 1)));
+        Ok(match last_listed(&read, graph.group)? {
+            Some(version) if GraphInfo::all_at(system, version)?.iter().any(is_it) => {
+                Self::Dropped(version)
             }
-        }
-        Ok(Self::Foreign(source))
+            _ => Self::Foreign(source),
+        })
     }
 
     /// What a copy of the graph of a group gets, if it is listed in the transaction of `records`.
@@ -82,32 +76,40 @@ impl<'b> Origin<'b> {
                 // The members that held the graph may have left.
                 let mut settings =
                     Settings::read(records, group, Some(version))?.of_copy(&["members"]);
-                let renamed = renamed_roles(&then, &records.state())?;
-                settings.rename_roles(&renamed);
-                let all = Policies::read(&then)?;
-                let own = all.in_force().filter(|policy| policy.group == Some(group));
+                let now = database.system.graph().read_latest();
+                settings.rename_roles(&present_roles(&then, &now)?);
+                // A source that is listed covers the restored graph by itself, but one that is dropped can no longer hand its denials down.
+                let sources = Vec::from_iter(Lineage::read(&now)?.sources_of(group));
+                let mut stored = Vec::new();
+                for &dropped in [group].iter().chain(&sources) {
+                    if let Some(version) = last_listed(&now, dropped)? {
+                        let then = database.system.graph().read_at(version)?;
+                        let (roles, all) = (present_roles(&then, &now)?, Policies::read(&then)?);
+                        let own = all
+                            .in_force()
+                            .filter(|policy| policy.group == Some(dropped));
+                        stored.extend(own.filter_map(|policy| policy.with_roles(&roles)));
+                    }
+                }
                 Ok(Bequest {
                     settings,
-                    policies: own.map(|policy| policy.with_roles(&renamed)).collect(),
+                    policies: with_denials(&stored, group, sources.into_iter()),
                     former_policies: Vec::new(),
                 })
             }
             Self::Foreign(backup) => {
-                let settings = Settings::read_kinds(
-                    database.setting_kinds(),
-                    &backup.records()?,
-                    group,
-                    None,
-                )?;
-                let [_, former_policies] = policies::ever(backup.system.graph())?;
-                let all = Policies::read(&backup.system.graph().read_latest())?;
-                let covering = Vec::from_iter(all.lineage.sources_of(group).chain([group]));
+                let records = backup.records()?;
+                let settings =
+                    Settings::read_kinds(database.setting_kinds(), &records, group, None)?;
+                let [stored, former_policies] = policies::ever(backup.system.graph())?;
+                let lineage = backup.completed_lineage(&records)?;
+                let covering = Vec::from_iter(lineage.sources_of(group).chain([group]));
                 let is_covering =
                     |policy: &StoredPolicy| covering.iter().any(|group| policy.is_of(*group));
                 Ok(Bequest {
                     // The members and the cold store are those of another database.
                     settings: settings.of_copy(&["members", "hotRetention", "coldStore"]),
-                    policies: as_own(all.of(group).cloned().collect()),
+                    policies: as_own(with_denials(&stored, group, lineage.sources_of(group))),
                     former_policies: former_policies.into_iter().filter(is_covering).collect(),
                 })
             }
@@ -127,8 +129,22 @@ fn as_own(mut policies: Vec<StoredPolicy>) -> Vec<StoredPolicy> {
     policies
 }
 
-/// The present names of the roles that had other names in an earlier state.
-fn renamed_roles(
+/// The last version of `system` before the graph of a group was dropped, if it was.
+fn last_listed(read: &GraphRead, group: u64) -> Result<Option<Version>, RegistryError> {
+    for node in nodes(read, "DroppedGraph")? {
+        // A copy has such a node while it is made, too, but that one is deleted when the copy is listed.
+        if property(read, node.into(), key(read, "group"))? == int(group) {
+            let dropped = read.next_change(node.into(), Version(0))?;
+            return Ok(dropped
+                .and_then(|version| version.0.checked_sub(1))
+                .map(Version));
+        }
+    }
+    Ok(None)
+}
+
+/// The present names of the roles of an earlier state. A role that was dropped has none, even if another one has its name now.
+fn present_roles(
     then: &GraphRead,
     now: &GraphRead,
 ) -> Result<HashMap<Arc<str>, Arc<str>>, RegistryError> {
@@ -146,5 +162,5 @@ fn renamed_roles(
     let pairs = names(then)?
         .into_iter()
         .filter_map(|(node, old)| Some((old, present.remove(&node)?)));
-    Ok(pairs.filter(|(old, new)| old != new).collect())
+    Ok(pairs.collect())
 }

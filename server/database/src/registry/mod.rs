@@ -506,7 +506,7 @@ pub(crate) fn reserve(
 ) -> Result<GraphInfo, RegistryError> {
     ensure_schema(system)?;
     let group = 1 + last_group(system)?;
-    let text = "CREATE (:DroppedGraph {name: $name, group: $group}) \
+    let text = "CREATE (:DroppedGraph {name: $name, group: $group, source: $group}) \
                 MERGE (last:LastGroup) SET last.group = $group";
     let parameters = [
         ("name", name.into()),
@@ -566,7 +566,7 @@ pub(crate) fn remove_internal(
     system: &Arc<Graph>,
     info: &GraphInfo,
 ) -> Result<(), RegistryError> {
-    let text = "MATCH (g:InternalGraph {group: $group}) CREATE (:DroppedGraph {name: g.name, group: $group}) DELETE g";
+    let text = "MATCH (g:InternalGraph {group: $group}) CREATE (:DroppedGraph {name: g.name, group: $group, source: $group}) DELETE g";
     let by = doing(own(), "drop an internal graph".to_owned());
     change(
         engine,

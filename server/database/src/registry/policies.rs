@@ -106,13 +106,13 @@ impl StoredPolicy {
         }
     }
 
-    /// The policy with other names for some roles.
-    pub(crate) fn with_roles(&self, renamed: &HashMap<Arc<str>, Arc<str>>) -> Self {
-        let present = |name: &str| renamed.get(name).cloned().unwrap_or_else(|| name.into());
+    /// The policy with the present names of its roles. A privilege has ended with its role.
+    pub(crate) fn with_roles(&self, roles: &HashMap<Arc<str>, Arc<str>>) -> Option<Self> {
+        let present = |name: &str| roles.get(name).cloned().unwrap_or_else(|| name.into());
         let mut policy = self.clone();
         if let Some(privilege) = &mut policy.privilege {
-            privilege.role = present(&privilege.role);
-            return policy;
+            privilege.role = Arc::clone(roles.get(&privilege.role)?);
+            return Some(policy);
         }
         let mut parts = self.text.split(ROLE);
         let mut text = parts.next().unwrap_or_default().to_owned();
@@ -121,7 +121,7 @@ impl StoredPolicy {
             text.extend([ROLE, &present(name), rest]);
         }
         policy.text = text.into();
-        policy
+        Some(policy)
     }
 
     /// By what receipts name its text.

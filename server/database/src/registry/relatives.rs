@@ -70,6 +70,14 @@ impl Database {
         Ok(graphs)
     }
 
+    /// The parent of each graph that was ever listed with one, by their groups.
+    pub(crate) fn former_parents(&self) -> Result<HashMap<u64, u64>, RegistryError> {
+        let graphs = self.former_graphs()?.into_iter();
+        Ok(graphs
+            .filter_map(|(group, graph)| Some((group, graph.origin?.0.0)))
+            .collect())
+    }
+
     /// The graphs that are or were related to the graph of a group by forks and restores.
     ///
     /// # Errors

@@ -78,6 +78,12 @@ impl Writer<'_> {
         {
             self.set(rule, after).map_err(|error| wrong(rule, error))?;
         }
+        for change in changes
+            .iter()
+            .filter(|it| it.rule.kind == Kind::Owner && it.after.is_none())
+        {
+            self.check_copy_stays(change)?;
+        }
         match had_administrator && self.records.run(ADMINISTRATORS, [])?.is_empty() {
             true => Err(refused(
                 "no user with a password would have the role `admin` any more",
@@ -115,6 +121,19 @@ impl Writer<'_> {
             ("value", value),
         ];
         self.records.run(text, parameters)
+    }
+
+    /// Refuses to hand a copy of a tenant's graph to the default tenant. A file that is older than a fork does not list the fork.
+    fn check_copy_stays(&self, removed: &Change) -> Result<(), QueryError> {
+        let text = "MATCH (g:Graph {name: $graph}) WHERE g.tenant IS NULL AND g.source <> g.group \
+                    AND NOT EXISTS { MATCH (s:Graph {group: g.source}) WHERE s.tenant IS NULL } RETURN g {.name}";
+        let found = self.run(text, (&removed.rule, &Value::Null), Value::Null)?;
+        found.first().map(|copy| copy.text("name")).map_or(Ok(()), |copy| {
+            Err(refused(format!(
+                "graph `{copy}` is a copy of a tenant's graph, and would go to the tenant `main`, because the file does not list it; \
+                 list it under its tenant, or move it on purpose with tenant.assignGraph"
+            )))
+        })
     }
 
     fn remove(&self, rule: &Rule, before: &Value) -> Result<(), QueryError> {

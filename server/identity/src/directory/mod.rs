@@ -137,7 +137,7 @@ pub enum DirectoryError {
     /// A role is to be copied that a `forbid` names, which would not cover the copy.
     #[error(
         "the policy `{policy}` has a `forbid` that names the role `{role}`, and would not apply to a copy of that role; create the role \
-         `{copy}`, name it in that policy too, and then run CREATE OR REPLACE ROLE … AS COPY OF"
+         `{copy}`, forbid the same to it in that policy, and then run CREATE OR REPLACE ROLE … AS COPY OF"
     )]
     CopyLiftsDenial {
         /// The role.

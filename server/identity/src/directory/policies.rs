@@ -156,7 +156,7 @@ impl Directory {
         )
     }
 
-    /// Refuses to copy a role that a `forbid` names, unless that policy names the copy too.
+    /// Refuses to copy a role that a `forbid` names, unless the policy forbids the same to the copy.
     pub(super) fn check_copyable(&self, snapshot: &Snapshot, role: &str, copy: &str) -> Result<()> {
         for stored in snapshot
             .policies
@@ -165,7 +165,7 @@ impl Directory {
             .filter(|it| it.privilege.is_none())
         {
             let policy = self.compiled.of(stored)?;
-            if policy.forbids_by_name(role) && !policy.forbids_by_name(copy) {
+            if policy.forbids_only_to(role, copy) {
                 return Err(DirectoryError::CopyLiftsDenial {
                     role: role.to_owned(),
                     copy: copy.to_owned(),
