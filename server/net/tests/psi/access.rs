@@ -163,6 +163,29 @@ async fn an_offer_limits_modes_and_keys_and_ends_with_its_graph() {
 }
 
 #[tokio::test]
+async fn a_refused_sign_off_stops_every_revision_until_a_later_one_is_approved() {
+    let responder = Responder::new(100).await;
+    let sign_off = async |verb: &str| {
+        let request = "CALL psi.signOff('people', 'auditor', 'review')";
+        let (id,): (String,) = responder.rows("root", request).await.unwrap().remove(0);
+        let decision = format!("CALL approval.{verb}('{id}') YIELD version");
+        responder.rows::<(i64,)>("aud", &decision).await.unwrap();
+    };
+    let is_stopped = async || {
+        responder
+            .look_up(0..1)
+            .await
+            .is_err_and(|error| format!("{error:?}").contains("cannot be served"))
+    };
+    sign_off("refuse").await;
+    assert!(is_stopped().await);
+    responder.run(&offer("quota: 101")).await;
+    assert!(is_stopped().await);
+    sign_off("approve").await;
+    responder.look_up(0..1).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_sign_off_is_an_approval_of_one_revision() {
     let responder = Responder::new(100).await;
     responder.look_up(0..7).await.unwrap();

@@ -8,6 +8,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_identity::{Call, Directory, EVERY_GRAPH, Principal, Records, UserAuthorizer};
 use tracing::warn;
 
+use crate::checklist::standing_refusal;
 use crate::offer::Offer;
 use crate::source::Source;
 use crate::{FLAG, failure};
@@ -25,6 +26,10 @@ pub(crate) fn permitted(
         .tenant;
     let offer = Offer::visible(&records, name, |offer| offer.partner == tenant)?;
     require_flag(&records, &tenant)?;
+    if let Some(refusal) = standing_refusal(&records, &offer)? {
+        let reason = Refusal::Forbidden(format!("its sign-off {} was refused", refusal.id));
+        return Err(withhold(name, reason.into()));
+    }
     let source = Source::of(directory, offer).map_err(|error| withhold(name, error))?;
     require_flag(&records, &directory.tenant_of(&source.offer.graph)?)?;
     Ok(source)

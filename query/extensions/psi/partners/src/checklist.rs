@@ -1,6 +1,10 @@
 //! The settings and evidence that a privacy review of an offer needs, and the sign-off of that review.
 
-use retrograph_approvals::{Request, decisions, flag_in_force, reason};
+use std::cmp::Reverse;
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use retrograph_approvals::{Approval, Request, decisions, flag_in_force, reason};
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, Parameters, QueryError};
@@ -226,8 +230,32 @@ fn runs(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
     Ok(("runs", if open == 0 { OK } else { REVIEW }, evidence))
 }
 
+/// The refusal that stops an offer. Whatever the revision, it holds until the same role approves a later sign-off.
+pub(crate) fn standing_refusal(
+    records: &Records<'_>,
+    offer: &Offer,
+) -> Result<Option<Approval>, QueryError> {
+    let mut decided = Approval::all(records, SIGN_OFF)?;
+    decided.retain(|it| {
+        it.decided.is_some()
+            && it
+                .subject
+                .rsplit_once('/')
+                .is_some_and(|(name, _)| *name == *offer.name)
+    });
+    decided.sort_by_key(|it| Reverse(it.decided));
+    let mut roles = HashSet::new();
+    let mut latest = decided
+        .into_iter()
+        .filter(|it| roles.insert(Arc::clone(&it.role)));
+    Ok(latest.find(|it| &*it.recorded_state == "refused"))
+}
+
 fn sign_off(records: &Records<'_>, offer: &Offer) -> Result<Check, QueryError> {
-    let requests = decisions(records, SIGN_OFF, &subject(offer))?;
+    let requests = match standing_refusal(records, offer)? {
+        Some(refusal) => vec![refusal],
+        None => decisions(records, SIGN_OFF, &subject(offer))?,
+    };
     let decided = requests.iter().find_map(|request| {
         Some((
             request,
