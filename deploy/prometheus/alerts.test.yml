@@ -129,6 +129,19 @@ tests:
         eval_time: 2h
         exp_samples: [{labels: '{alertname="RetrographErrorBudgetBurnsSlowly", severity="ticket"}', value: 1}]
 
+  - name: a guarded change is a ticket while its request is open
+    interval: 1m
+    input_series:
+      - {series: 'retrograph_ready{job="db", instance="a"}', values: 1x20}
+      - {series: 'retrograph_guarded_changes_open{job="db", instance="a"}', values: 0x4 1x4 0x10}
+    promql_expr_test:
+      - &guarded
+        expr: count by (severity) (ALERTS{alertname="RetrographGuardedChange", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{severity="ticket"}', value: 1}]
+      - {<<: *guarded, eval_time: 3m, exp_samples: []}
+      - {<<: *guarded, eval_time: 15m, exp_samples: []}
+
   - name: backups that keep failing are a ticket, and one failure is not
     interval: 1m
     input_series:

@@ -298,6 +298,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A privacy budget has reached {{ $labels.level }} % on {{ $labels.instance }}"
+      - alert: RetrographGuardedChange
+        expr: |
+          (retrograph_guarded_changes_open > 0)
+          + on (job, instance) group_left (cause)
+          (retrograph:held_cause{alertname="RetrographGuardedChange"} or on (job, instance) retrograph:cause)
+        labels: {severity: ticket}
+        annotations:
+          summary: "Somebody wants to change an ombudsperson or a custodian on {{ $labels.instance }}, and can after a week without a veto"
       # It notifies nobody. Alertmanager holds back the tickets that it explains.
       - alert: RetrographJobRunning
         expr: retrograph:recent_job

@@ -136,12 +136,22 @@ impl Records<'_> {
         text: &str,
         parameters: [(&str, Value); N],
     ) -> Result<Vec<Record>, QueryError> {
-        let parameters = Parameters::from(parameters.map(|(name, value)| (name.to_owned(), value)));
+        self.run_with(
+            text,
+            &Parameters::from(parameters.map(|(name, value)| (name.to_owned(), value))),
+        )
+    }
+
+    /// The same with any number of parameters.
+    ///
+    /// # Errors
+    /// The statement fails.
+    pub fn run_with(&self, text: &str, parameters: &Parameters) -> Result<Vec<Record>, QueryError> {
         let (engine, mut found) = (self.database.engine(), Collected::default());
         engine.run_in(
             &self.transaction,
             text,
-            &parameters,
+            parameters,
             &RunOptions::default(),
             &mut found,
         )?;

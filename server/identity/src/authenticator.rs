@@ -102,6 +102,12 @@ impl Authenticator {
         Ok(self)
     }
 
+    /// Whether users who exist only in tokens can have a role.
+    #[must_use]
+    pub fn tokens_can_give(&self, role: &str) -> bool {
+        self.tokens.can_give(role)
+    }
+
     /// Where the users are.
     #[must_use]
     pub fn directory(&self) -> &Arc<Directory> {

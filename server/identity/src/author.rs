@@ -12,11 +12,14 @@ pub struct Author {
     pub id: Arc<str>,
     /// The id of the principal for whom, if for another one.
     pub on_behalf_of: Option<Arc<str>>,
+    /// The name of the user who has logged in. The program itself and the owner of the files have none.
+    pub user: Option<Arc<str>>,
 }
 
 impl Author {
     /// What is recorded with a change.
-    pub(crate) fn commit(self, activity: &str) -> CommitInfo {
+    #[must_use]
+    pub fn commit(self, activity: &str) -> CommitInfo {
         CommitInfo {
             actor: self.id,
             on_behalf_of: self.on_behalf_of,
@@ -31,6 +34,7 @@ impl From<&str> for Author {
         Self {
             id: id.into(),
             on_behalf_of: None,
+            user: None,
         }
     }
 }
@@ -40,6 +44,7 @@ impl From<&Caller> for Author {
         Self {
             id: Arc::clone(&caller.actor),
             on_behalf_of: caller.on_behalf_of.clone(),
+            user: caller.authorizer.as_ref().map(|_| Arc::clone(&caller.user)),
         }
     }
 }

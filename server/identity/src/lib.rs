@@ -44,9 +44,9 @@ pub use authenticator::{Authenticator, Credentials, LoginError};
 pub use author::Author;
 pub use authorizer::{Context, Decision, Resource, decide};
 pub use directory::{
-    ApiKeyInfo, Cap, Directory, DirectoryError, Existing, Record, Records, RoleGrant, STALE_USERS,
-    TenantInfo, UserChanges, UserInfo, check_attribute, check_name, new_policy, privilege_policies,
-    privilege_statement,
+    ApiKeyInfo, Cap, Directory, DirectoryError, Existing, Guard, Record, Records, RoleGrant,
+    STALE_USERS, TenantInfo, UserChange, UserChanges, UserInfo, check_attribute, check_name,
+    new_policy, privilege_policies, privilege_statement,
 };
 pub use first_start::{
     CREDENTIAL_FILE, FirstStartError, ensure_admin, leave_credential, new_password, read_credential,

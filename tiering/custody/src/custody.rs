@@ -12,7 +12,9 @@ use retrograph_objects::Objects;
 use retrograph_server::Database;
 use retrograph_server::{Field, GraphChange};
 
+use crate::OMBUDSPERSON;
 use crate::procedure::refused;
+use crate::two_persons::TwoPersons;
 use crate::{erasure, escrow, holds, keyring, texts, upkeep};
 
 /// Opens the object store at a URL for writing.
@@ -76,6 +78,12 @@ impl Custody {
             procedure.register(registry, &custody);
         }
         registry.procedures_for_users([holds::release_entry(&custody)]);
+        if let Some(authenticator) = registry.authenticator() {
+            let has_token_approvers = authenticator.tokens_can_give(OMBUDSPERSON);
+            authenticator.directory().guard_by(Arc::new(TwoPersons {
+                has_token_approvers,
+            }));
+        }
         registry.procedures_for_users(escrow::entries());
         registry.outdated_by_restore(Outdated {
             what: "legal holds",

@@ -14,6 +14,7 @@ mod holds;
 mod keyring;
 mod procedure;
 mod texts;
+mod two_persons;
 mod upkeep;
 
 pub use custody::{Custody, Feature, OpenStore};

@@ -265,3 +265,40 @@ fn a_deposit_is_sealed_to_two_enrolled_keys_under_an_id_of_its_own() {
         "ida,[ana, ben],24"
     );
 }
+
+#[test]
+fn the_holder_of_the_key_takes_over_from_a_dropped_custodian() {
+    let escrow = Escrow::new();
+    let site = &escrow.site;
+    site.user("root", "DROP USER ana");
+    site.add_user("ana", &[]);
+    let key = [(
+        "key",
+        Value::string(site.outside.custodians[0].public().to_pem()),
+    )];
+    let enrol = || site.run(Some("ana"), "system", "CALL escrow.enrol($key)", &key);
+    fails(enrol(), "it takes two persons");
+    let id = site.user("olga", "CALL approval.list() YIELD id");
+    site.user("olga", &format!("CALL approval.approve('{id}')"));
+    enrol().unwrap();
+    let request = escrow.approved();
+    escrow.unlock("ana", 0, &request).unwrap();
+    escrow.unlock("ben", 1, &request).unwrap();
+    assert_eq!(
+        escrow.release("ida", &request, escrow.key()).unwrap(),
+        CONTENT
+    );
+}
+
+#[test]
+fn a_depositor_sees_the_requests_of_others() {
+    let escrow = Escrow::new();
+    let site = &escrow.site;
+    let text = format!("CALL escrow.request('{ID}', $key, 'hearing')");
+    site.run(Some("root"), "system", &text, &[("key", escrow.key())])
+        .unwrap();
+    assert_eq!(
+        site.user("ida", "CALL escrow.requests() YIELD requester, state"),
+        "root,pending"
+    );
+}

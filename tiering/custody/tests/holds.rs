@@ -105,14 +105,14 @@ fn a_release_takes_a_second_person_and_a_valid_approval() {
     assert_eq!(ask(&hold), approval);
 
     // Not even with the role can the requester decide.
-    site.user("root", "GRANT ROLE ombudsperson TO root");
+    site.owner("system", "GRANT ROLE ombudsperson TO root");
     site.refuses(
         Some("root"),
         "system",
         &format!("CALL approval.approve('{approval}')"),
         "second person",
     );
-    site.user("root", "REVOKE ROLE ombudsperson FROM root");
+    site.owner("system", "REVOKE ROLE ombudsperson FROM root");
     site.user("olga", &format!("CALL approval.approve('{approval}')"));
     site.refuses(
         Some("root"),

@@ -11,3 +11,4 @@ mod reach;
 mod stores;
 mod support;
 mod twin;
+mod two_persons;

@@ -63,7 +63,7 @@ pub(crate) fn apply(
     if need_policy_format(&changes(&live, &file.over(&live))) {
         database.require_policy_format().map_err(failed)?;
     }
-    let applied = directory.change_records(author, "apply an access file", |records| {
+    let applied = directory.change_users(author, "apply an access file", |records| {
         let live = live::read(database, records, None)?;
         let wanted = file.over(&live);
         if plan.is_some_and(|plan| plan != id(&live, &wanted)) {

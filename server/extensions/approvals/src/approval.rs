@@ -13,7 +13,7 @@ use retrograph_server::{damaged_record, read_parameters, record, write_parameter
 use crate::refused;
 
 /// For how long a request can be decided and used, unless it says otherwise: a week, in microseconds.
-const VALIDITY: i64 = 7 * 86_400_000_000;
+pub(crate) const VALIDITY: i64 = 7 * 86_400_000_000;
 
 /// How many requests of one user may be pending.
 const PENDING_MAX: usize = 20;
@@ -54,9 +54,21 @@ impl Person {
         approval.requester == self.principal.id
     }
 
-    /// Whether they have the approver's role, in the tenant that the request is addressed to.
+    /// Whether a guarded change concerns them.
+    pub(crate) fn is_concerned(&self, approval: &Approval) -> bool {
+        approval
+            .concerned
+            .iter()
+            .flatten()
+            .any(|id| *id == self.principal.id)
+    }
+
+    /// Whether they have the approver's role, in the tenant that the request is addressed to. A guarded change is put to the approvers of
+    /// all tenants, because an administrator can move to any tenant.
     pub(crate) fn is_asked(&self, approval: &Approval) -> bool {
-        let is_in_tenant = self.principal.is_operator || approval.tenant == self.principal.tenant;
+        let is_in_tenant = approval.waits_until.is_some()
+            || self.principal.is_operator
+            || approval.tenant == self.principal.tenant;
         is_in_tenant && self.has_role(&approval.role)
     }
 }
@@ -107,6 +119,10 @@ record! {
         "decided" => decided: Option<SystemTime>,
         /// When the approval was used.
         "used" => used: Option<SystemTime>,
+        /// From when a [guarded change](crate::GuardedChange) can be made without an approval, unless somebody has refused it.
+        "waitsUntil" => waits_until: Option<SystemTime>,
+        /// The ids of the users whom such a change concerns. They can refuse it.
+        "concerned" => concerned: Option<Vec<Arc<str>>>,
     }
 }
 
@@ -178,12 +194,43 @@ impl Approval {
     /// As [`Self::check_approved`], or the system graph cannot be changed.
     pub fn use_up(&self, records: &Records<'_>) -> Result<(), QueryError> {
         self.check_approved()?;
+        self.mark_used(records)
+    }
+
+    pub(crate) fn mark_used(&self, records: &Records<'_>) -> Result<(), QueryError> {
         let used = Self {
             recorded_state: "used".into(),
             used: Some(MachineClock.now()),
             ..self.clone()
         };
         used.save(records)
+    }
+
+    /// The activity of the commit that files it.
+    pub(crate) fn filing(&self) -> String {
+        format!(
+            "request approval {} ({}) from the role `{}`",
+            self.id, self.kind, self.role
+        )
+    }
+
+    pub(crate) fn file(&self, records: &Records<'_>) -> Result<(), QueryError> {
+        let key = [
+            ("requester", (*self.requester).into()),
+            ("state", "pending".into()),
+        ];
+        let pending = Self::matching(records, &key)?;
+        if pending
+            .iter()
+            .filter(|pending| pending.expires > self.requested)
+            .count()
+            >= PENDING_MAX
+        {
+            return Err(refused(format!(
+                "you have {PENDING_MAX} pending requests; wait until one is decided or expires"
+            )));
+        }
+        records.create(self)
     }
 
     fn save(&self, records: &Records<'_>) -> Result<(), QueryError> {
@@ -224,7 +271,7 @@ impl Request<'_> {
     /// # Errors
     /// As [`Self::file`].
     pub fn file_as_version(&self, call: &Call<'_, '_>) -> Result<(String, Version), QueryError> {
-        let (person, role, now) = (Person::acting(call)?, self.role, MachineClock.now());
+        let (person, role) = (Person::acting(call)?, self.role);
         if !call.directory.has_role(role)? {
             return Err(refused(format!("there is no role `{role}`")));
         }
@@ -233,17 +280,28 @@ impl Request<'_> {
                 "you have the role `{role}` yourself; an approval must come from another role"
             )));
         }
-        let id = hex::encode(rand::random::<[u8; 6]>());
-        let approval = Approval {
-            id: id.as_str().into(),
+        let approval = self.pending((person.principal.id, person.principal.name));
+        let (_, version) =
+            call.directory
+                .change_records(&call.actor(), &approval.filing(), |records| {
+                    approval.file(records)
+                })?;
+        Ok((approval.id.to_string(), version))
+    }
+
+    /// The record of a request by the user with an id and a name.
+    pub(crate) fn pending(&self, (requester, requester_name): (Arc<str>, Arc<str>)) -> Approval {
+        let now = MachineClock.now();
+        Approval {
+            id: hex::encode(rand::random::<[u8; 6]>()).into(),
             kind: self.kind.into(),
             subject: self.subject.into(),
             encoded_details: write_parameters(&self.details).into(),
             tenant: self.tenant.into(),
-            role: role.into(),
+            role: self.role.into(),
             reason: self.reason.into(),
-            requester: person.principal.id,
-            requester_name: person.principal.name,
+            requester,
+            requester_name,
             requested: now,
             expires: self.expires.unwrap_or(SystemTime(now.0 + VALIDITY)),
             recorded_state: "pending".into(),
@@ -252,20 +310,9 @@ impl Request<'_> {
             comment: None,
             decided: None,
             used: None,
-        };
-        let activity = format!(
-            "request approval {id} ({}) from the role `{role}`",
-            self.kind
-        );
-        let (_, version) = call.directory.change_records(&call.actor(), &activity, |records| {
-            let key = [("requester", (*approval.requester).into()), ("state", "pending".into())];
-            let pending = Approval::matching(records, &key)?;
-            if pending.iter().filter(|pending| pending.expires > now).count() >= PENDING_MAX {
-                return Err(refused(format!("you have {PENDING_MAX} pending requests; wait until one is decided or expires")));
-            }
-            records.create(&approval)
-        })?;
-        Ok((id, version))
+            waits_until: None,
+            concerned: None,
+        }
     }
 }
 
@@ -302,7 +349,9 @@ pub(crate) fn decide(
         &format!("{verb} request {id:.40}"),
         |records| {
             let approval = find(records, id, |approval| {
-                person.is_asked(approval) || person.has_requested(approval)
+                person.is_asked(approval)
+                    || person.has_requested(approval)
+                    || person.is_concerned(approval)
             })?;
             if person.has_requested(&approval) {
                 return Err(Refusal::Forbidden(
@@ -310,7 +359,19 @@ pub(crate) fn decide(
                 )
                 .into());
             }
-            approval.expect_state("pending")?;
+            if is_approved && !person.is_asked(&approval) {
+                let message = format!(
+                    "you can refuse this request, but only the role `{}` can approve it",
+                    approval.role
+                );
+                return Err(Refusal::Forbidden(message).into());
+            }
+            // A guarded change can be vetoed until it is made.
+            let is_veto =
+                !is_approved && approval.waits_until.is_some() && &*approval.state() == "approved";
+            if !is_veto {
+                approval.expect_state("pending")?;
+            }
             let decided = Approval {
                 recorded_state: state.into(),
                 approver: Some(Arc::clone(&person.principal.id)),

@@ -5,9 +5,11 @@
 
 mod approval;
 mod flags;
+mod guarded;
 mod procedures;
 
 use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_extension::Kind;
 use retrograph_extension::Outdated;
 use retrograph_extension::{Extension, FlagState, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
@@ -18,6 +20,7 @@ pub use flags::{
     Flag, FlagSetting, PSI as PSI_FLAG, StoredFlag, check_flag_name, flag_in_force, flags_of,
     latest_setting,
 };
+pub use guarded::{GuardedChange, WAITING_PERIOD, commit_guarded};
 
 /// The longest reason, in bytes.
 const REASON_BYTES_MAX: usize = 2_000;
@@ -38,6 +41,12 @@ impl Extension for Feature {
             what: "flags",
             pattern: "(:Flag)",
             advice: "Repeat later changes; see flag.list().",
+        });
+        registry.metrics(|database, out| {
+            if let Ok(open) = guarded::count_open(database) {
+                let help = "Requested changes of approvers, custodians or the keyring's custodians that can still be made.";
+                out.single("retrograph_guarded_changes_open", Kind::Gauge, help, open as f64);
+            }
         });
         registry.procedures_for_users(procedures::entries());
         registry.procedures_for_users(flags::entries());

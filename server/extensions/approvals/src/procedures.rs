@@ -129,25 +129,34 @@ fn list() -> Entry {
     let entry = TIMES
         .iter()
         .fold(entry, |entry, column| entry.gives(column, Type::DateTime));
-    entry.gives("details", Type::Map).rows(|call| {
-        let (person, caller) = (Person::looking(call)?, call.context.caller);
-        let is_audited =
-            |approval: &Approval| caller.is_auditor && approval.tenant == person.principal.tenant;
-        let mut found = Approval::matching(&call.directory.records()?, &[])?;
-        found.retain(|approval| {
-            !caller.is_confined
-                || is_audited(approval)
-                || person.has_requested(approval)
-                || person.is_asked(approval)
-        });
-        let row = |approval: &Approval| {
-            let (mut row, properties) = (vec![approval.state().to_value()], approval.properties());
-            row.extend(TEXTS.map(|(_, key)| properties.value(key)));
-            row.extend([approval.requested, approval.expires].map(datetime));
-            row.extend([approval.decided, approval.used].map(datetime));
-            row.push(Value::map(approval.details()?));
-            Ok(row)
-        };
-        found.iter().map(row).collect()
-    })
+    entry
+        .gives("details", Type::Map)
+        .gives("waitsUntil", Type::DateTime)
+        .rows(|call| {
+            let (person, caller) = (Person::looking(call)?, call.context.caller);
+            let is_audited = |approval: &Approval| {
+                caller.is_auditor && approval.tenant == person.principal.tenant
+            };
+            let mut found = Approval::matching(&call.directory.records()?, &[])?;
+            found.retain(|approval| {
+                !caller.is_confined
+                    || is_audited(approval)
+                    || person.has_requested(approval)
+                    || person.is_asked(approval)
+                    || person.is_concerned(approval)
+            });
+            let row = |approval: &Approval| {
+                let (mut row, properties) =
+                    (vec![approval.state().to_value()], approval.properties());
+                row.extend(TEXTS.map(|(_, key)| properties.value(key)));
+                row.extend([approval.requested, approval.expires].map(datetime));
+                row.extend([approval.decided, approval.used].map(datetime));
+                row.extend([
+                    Value::map(approval.details()?),
+                    datetime(approval.waits_until),
+                ]);
+                Ok(row)
+            };
+            found.iter().map(row).collect()
+        })
 }

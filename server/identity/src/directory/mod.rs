@@ -5,6 +5,7 @@
 //! transactions on the system graph, made one after the other, and name who made them.
 
 mod caps;
+mod guard;
 mod keys;
 mod policies;
 mod privileges;
@@ -13,7 +14,7 @@ mod roles;
 mod tenants;
 mod users;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -29,6 +30,7 @@ use retrograph_server::Policies;
 use retrograph_server::{Database, DatabaseError};
 use sha2::{Digest, Sha256};
 
+pub use self::guard::{Guard, UserChange};
 pub use caps::Cap;
 pub use keys::ApiKeyInfo;
 pub use policies::{check_attribute, new_policy};
@@ -202,6 +204,7 @@ pub struct Directory {
     reading: Mutex<()>,
     /// Held while the graph is changed.
     changing: Mutex<()>,
+    guard: OnceLock<Arc<dyn Guard>>,
 }
 
 impl Directory {
@@ -241,6 +244,7 @@ impl Directory {
             compiled: Compiled::default(),
             reading: Mutex::new(()),
             changing: Mutex::new(()),
+            guard: OnceLock::new(),
         }
     }
 
@@ -432,11 +436,17 @@ impl Directory {
         let parameters = parameters
             .into_iter()
             .map(|(name, value)| (name.to_owned(), value));
-        let options = RunOptions {
-            commit: actor.into().commit(activity),
-            ..RunOptions::default()
-        };
-        self.query(text, Parameters::from_iter(parameters), &options)?;
+        let (author, parameters) = (actor.into(), Parameters::from_iter(parameters));
+        if let Some(guard) = self.guard_for(&author) {
+            let change = |records: &Records<'_>| records.run_with(text, &parameters).map(drop);
+            guard.commit(&self.database, &author, activity, &change)?;
+        } else {
+            let options = RunOptions {
+                commit: author.commit(activity),
+                ..RunOptions::default()
+            };
+            self.query(text, parameters, &options)?;
+        }
         if activity != RECORDING {
             self.database.spread_rules();
         }

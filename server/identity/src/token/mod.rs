@@ -117,6 +117,15 @@ pub(crate) struct Tokens {
 }
 
 impl Tokens {
+    /// Whether the token of some issuer can give its holder a role.
+    pub(crate) fn can_give(&self, role: &str) -> bool {
+        let mapped = self
+            .issuers
+            .iter()
+            .flat_map(|issuer| issuer.settings.roles.values());
+        mapped.flatten().any(|own| own == role)
+    }
+
     pub(crate) fn new(settings: Vec<IssuerSettings>) -> Result<Self, IssuerError> {
         let mut issuers: Vec<Issuer> = Vec::new();
         for settings in settings {

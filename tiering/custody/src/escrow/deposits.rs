@@ -128,7 +128,13 @@ fn enrol(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         ]
     };
     let activity = format!("enrol as a custodian with the key {}", key.fingerprint());
-    let ((), version) = call.directory.change_records(&call.actor(), &activity, |records| {
+    let ((), version) = call.directory.change_users(&call.actor(), &activity, |records| {
+        // The holder of the key takes over the deposits of a custodian whose user was dropped.
+        let text = "MATCH (c:Custodian {key: $fields.key, isLocal: true}) WHERE NOT EXISTS { (:User {id: c.user}) } \
+                    CALL (c) { MATCH (d:Deposit) WHERE c.user IN d.custodians \
+                               SET d.custodians = [id IN d.custodians | CASE id WHEN c.user THEN $user ELSE id END] } \
+                    DELETE c";
+        records.run(text, parameters())?;
         if !records.run("MATCH (c:Custodian {key: $fields.key}) WHERE c.user <> $user RETURN {found: true}", parameters())?.is_empty() {
             return Err(refused("another custodian has this key; each custodian needs a key of their own"));
         }

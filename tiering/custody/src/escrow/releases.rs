@@ -27,7 +27,7 @@ pub(super) fn entries() -> Vec<Entry> {
     let requests = Signature::new(
         Needs::LOGIN,
         "escrow.requests",
-        "The requests that the caller has made, or for which the caller is a custodian, the latest first.",
+        "The requests that the caller has made, or of whose deposit the caller is the depositor or a custodian, the latest first.",
     );
     let share = Signature::new(
         Needs::LOGIN,
@@ -224,9 +224,10 @@ fn requests(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     );
     for approval in Approval::all(&records, KIND)? {
         let release = Release::of(&records, approval)?;
-        let Some(release) =
-            release.filter(|it| it.approval.requester == user.id || it.place_of(&user).is_some())
-        else {
+        let Some(release) = release.filter(|it| {
+            [&it.approval.requester, &it.deposit.depositor].contains(&&user.id)
+                || it.place_of(&user).is_some()
+        }) else {
             continue;
         };
         let approval = &release.approval;

@@ -2,18 +2,21 @@
 
 use std::path::Path;
 
+use retrograph_approvals::{GuardedChange, commit_guarded};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_escrow::PublicKey;
 use retrograph_graph::rows::meta::CUSTODY_FORMAT;
 use retrograph_graph::value::Value;
-use retrograph_identity::Rows;
+use retrograph_identity::{Author, DEFAULT_TENANT, Rows};
 use retrograph_keyring::Keyring;
 use retrograph_server::Field;
 use url::Url;
 
 use super::{Settings, add_holders, backup, find, holders, settings, settle_all};
+use crate::OMBUDSPERSON;
 use crate::procedure::{Call, Declared, failed, int, list_of, refused, texts_type};
+use crate::two_persons::trusted_from;
 
 pub(crate) fn procedures() -> Vec<Declared> {
     let statuses = || {
@@ -44,7 +47,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
         ),
         configuring(
             "keyring.configure",
-            "Moves the backup of the keyring, or seals it to other custodians.",
+            "Moves the backup of the keyring, or seals it to other custodians, which takes a second person.",
             configure,
         ),
         Declared {
@@ -170,9 +173,13 @@ fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     (call.custody.open_store)(&given.backup)
         .and_then(|store| store.list("").map_err(super::text_of))
         .map_err(refused)?;
-    let by = call.by(format!("back the keyring up to {}", given.backup));
-    database.change_records(&by, |records| {
+    let (author, activity) = (
+        Author::from(call.context.caller),
+        format!("back the keyring up to {}", given.backup),
+    );
+    commit_guarded(database, &author, &activity, |records| {
         let mut settings = settings(records)?;
+        let (old, new) = (custodians(&settings)?, custodians(&given)?);
         settings.former_backups.push(settings.backup);
         settings.former_backups.retain(|url| *url != given.backup);
         settings
@@ -186,7 +193,20 @@ fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             revision: settings.revision + 1,
             ..settings
         };
-        records.save(&[], &settings)
+        records.save(&[], &settings)?;
+        let change = GuardedChange {
+            subject: format!(
+                "seal the keyring to {} in the place of {}",
+                new.join(" and "),
+                old.join(" and ")
+            ),
+            circumstances: given.custodian_keys.concat(),
+            role: OMBUDSPERSON,
+            tenant: DEFAULT_TENANT.into(),
+            concerned: Vec::new(),
+            approvable_from: trusted_from(records)?,
+        };
+        Ok((old != new).then_some(change))
     })?;
     status(call)
 }
