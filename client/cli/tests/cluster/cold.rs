@@ -240,6 +240,7 @@ fn backups_have_their_own_copies_and_put_lost_files_back() {
     assert_eq!(past(&restored.retrograph, "g").success(), ANSWER);
     let copies = restored.retrograph.directory().join("data/cold");
     assert!(copies.exists() && !bucket.exists());
+    command(&restored.retrograph, "restore confirm").success();
     restored.start_with(&["--cold-interval", "100ms"]);
     eventually("the files are back in their store", || {
         (!copies.exists()).then_some(())
