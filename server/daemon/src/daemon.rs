@@ -90,9 +90,6 @@ impl OpenedDaemon {
         }
         if let Some(region) = &settings.general.region {
             database.run_in_region(region)?;
-            if let Some(member) = &member {
-                member.cluster.announce_region(region);
-            }
         }
         limit_queries(&database, &settings.engine)?;
         database.trust_stale_users(settings.access.trust_stale_users);
@@ -113,6 +110,10 @@ impl OpenedDaemon {
             false => users(&database, settings.access.token_issuers.as_deref())
                 .map_err(DaemonError::Users)?,
         };
+        // This comes after the commits that set a new database up, with which it would conflict.
+        if let Some((member, region)) = member.as_ref().zip(settings.general.region.as_ref()) {
+            member.cluster.announce_region(region);
+        }
         let options = Options {
             cluster: member.as_ref().map(|member| Arc::clone(&member.cluster)),
             ..options(settings, access)

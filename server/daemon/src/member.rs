@@ -32,7 +32,18 @@ pub(crate) struct Member {
     pub database: Arc<Database>,
     pub cluster: Arc<Cluster>,
     pub network: Arc<MemberNetwork>,
-    runtime: Runtime,
+    runtime: BoundedRuntime,
+}
+
+/// A runtime whose drop waits only for a moment. A blocking task may wait for a commit, which nothing makes once the other tasks are gone.
+struct BoundedRuntime(Option<Runtime>);
+
+impl Drop for BoundedRuntime {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_timeout(STOP_TIME);
+        }
+    }
 }
 
 impl Member {
@@ -94,7 +105,7 @@ impl Member {
             database,
             cluster,
             network,
-            runtime,
+            runtime: BoundedRuntime(Some(runtime)),
         })
     }
 
@@ -110,7 +121,7 @@ impl Member {
         database.hand_back_graphs();
         drop((cluster, database));
         network.close();
-        runtime.shutdown_timeout(STOP_TIME);
+        drop(runtime);
     }
 }
 
