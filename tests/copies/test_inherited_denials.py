@@ -269,12 +269,12 @@ def test_policies_of_the_past_lack_a_later_denial(database):
 
 
 def test_a_copy_that_was_dropped_before_its_source_gets_the_later_denials(database):
-    create(database, "dock")
-    fork(database, "dock", "dock_fork")
-    backup = database.back_up("dock_fork")
-    database.administer("DROP DATABASE dock_fork", denial("dock", "Heron"), "DROP DATABASE dock")
-    database.restore(backup, "dock_fork", "dock_fork")
-    assert_hidden(database, dock_fork={"Heron"})
+    create(database, "marina")
+    fork(database, "marina", "marina_fork")
+    backup = database.back_up("marina_fork")
+    database.administer("DROP DATABASE marina_fork", denial("marina", "Heron"), "DROP DATABASE marina")
+    database.restore(backup, "marina_fork", "marina_fork")
+    assert_hidden(database, marina_fork={"Heron"})
 
 
 def test_a_restore_gives_no_privilege_of_a_dropped_role_to_its_namesake(database):
@@ -289,13 +289,13 @@ def test_a_restore_gives_no_privilege_of_a_dropped_role_to_its_namesake(database
 def test_a_replaced_graph_brings_the_denials_of_its_successor_to_another_database(on_server, on_cluster, database):
     other = on_cluster if database is on_server else on_server
     add_users(other)
-    create(database, "pier")
-    database.run("CREATE ALIAS jetty FOR DATABASE pier")
+    create(database, "lagoon")
+    database.run("CREATE ALIAS jetty FOR DATABASE lagoon")
     database.start_release("jetty")
     database.promote("jetty")
     database.run(denial("jetty", "Heron"))
-    other.restore(database.back_up("pier"), "pier", "foreign_pier")
-    assert_hidden(other, foreign_pier={"Heron"})
+    other.restore(database.back_up("lagoon"), "lagoon", "foreign_lagoon")
+    assert_hidden(other, foreign_lagoon={"Heron"})
 
 
 def test_a_role_is_copied_only_if_the_same_is_forbidden_to_the_copy(database):

@@ -126,9 +126,7 @@ def test_one_administrator_releases_no_hold_opens_no_deposit_and_obtains_no_keyr
     reached = {"access.apply", "apiKey.create", "keyring.configure", "role.assign", "role.drop", "user.drop", "user.setPassword"}
     assert reached <= refusals, reached - refusals
     with site.connect("otto") as otto:
-        pending = run(
-            otto, "CALL approval.list() YIELD id, kind, state WHERE kind = 'guard.change' AND state = 'pending' RETURN id"
-        )
+        pending = [it for it in run(otto, "CALL approval.list()") if (it["kind"], it["state"]) == ("guard.change", "pending")]
         assert pending
         for request in pending:
             run(otto, "CALL approval.refuse($id)", id=request["id"])

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use retrograph_engine::{Collected, Output, Parameters, QueryError, RunOptions};
+use retrograph_graph::CommitInfo;
 use retrograph_graph::value::text::to_text;
 use retrograph_server::{Database, OpenOptions};
 
@@ -165,4 +166,44 @@ fn what_cannot_be_forked_leaves_nothing() {
     }
     assert_eq!(groups(), before);
     assert_eq!(database.graphs().unwrap().len(), 1);
+}
+
+#[test]
+fn the_copies_of_a_release_without_sources_are_linked_at_the_next_start() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = || Database::open(directory.path(), OpenOptions::creating()).unwrap();
+    let database = open();
+    database.create_graph("old").unwrap();
+    for (parent, fork) in [("old", "middle"), ("middle", "leaf"), ("old", "promoted")] {
+        database
+            .fork_graph_by(parent, fork, None, CommitInfo::default())
+            .unwrap();
+    }
+    database.drop_graph("middle").unwrap();
+    let earlier = "CALL () { MATCH (g:Graph|DroppedGraph) REMOVE g.source } \
+                   MATCH (old:Graph {name: 'old'}), (new:Graph {name: 'promoted'}) SET old.standby = true \
+                   CREATE (:Release {number: 1, state: 'promoted', way: 'alias', group: old.group, candidate: new.group})";
+    database
+        .change_records(&CommitInfo::default(), |records| records.run(earlier, []))
+        .unwrap();
+    database.flush().unwrap();
+    drop(database);
+
+    let text = "MATCH (g:Graph|DroppedGraph), (s:Graph|DroppedGraph {group: g.source}) \
+                RETURN {link: g.name + ' < ' + s.name} ORDER BY g.name";
+    let database = open();
+    let links = database.records().unwrap().run(text, []).unwrap();
+    let links = Vec::from_iter(links.iter().map(|row| row.text("link").to_string()));
+    assert_eq!(
+        links,
+        [
+            "leaf < middle",
+            "middle < old",
+            "old < promoted",
+            "promoted < promoted"
+        ]
+    );
+    let version = database.system_graph().latest();
+    drop(database);
+    assert_eq!(open().system_graph().latest(), version);
 }

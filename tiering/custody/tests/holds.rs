@@ -235,11 +235,12 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
             .erase("g", 2)
             .contains("retrograph restore confirm")
     );
+    restored.owner("system", "CREATE DATABASE unheld");
     assert!(
         restored
             .owner(
                 "system",
-                "CALL graph.retentionCuts('g', duration('P1D')) YIELD warning"
+                "CALL graph.retentionCuts('unheld', duration('P1D')) YIELD warning"
             )
             .contains("restore confirm")
     );

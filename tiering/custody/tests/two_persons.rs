@@ -6,12 +6,17 @@ use retrograph_graph::value::Value;
 use crate::support::Site;
 
 const TWO_PERSONS: &str = "it takes two persons";
-const LATEST: &str = "CALL approval.list() YIELD id RETURN id LIMIT 1";
+
+/// The id of the latest request that a user sees.
+fn latest(site: &Site, user: &str) -> String {
+    let all = site.user(user, "CALL approval.list() YIELD id");
+    all.split(';').next().unwrap().to_owned()
+}
 
 /// Has a user try a guarded change, and returns the id of the request.
 fn request(site: &Site, user: &str, text: &str) -> String {
     site.refuses(Some(user), "system", text, TWO_PERSONS);
-    site.user(user, LATEST)
+    latest(site, user)
 }
 
 fn decide(site: &Site, user: &str, verb: &str, request: &str) {
@@ -51,10 +56,10 @@ fn every_change_of_an_ombudsperson_needs_an_approval_that_works_once() {
         "ALTER USER pia SET STATUS SUSPENDED",
         "ALTER USER pia SET STATUS ACTIVE",
         "CALL tenant.assignUser('acme', 'pia')",
-        "GRANT ROLE admin TO pia",
         "RENAME USER pia TO paula",
         "DROP USER paula",
         &reseal,
+        "GRANT ROLE admin TO olga",
         "RENAME ROLE ombudsperson TO former",
     ] {
         let id = request(&site, "root", text);
@@ -85,7 +90,7 @@ fn a_change_is_made_after_a_week_unless_somebody_has_vetoed_it() {
     let text = "DROP USER olga";
     let vetoed = request(&site, "root", text);
     for told in ["olga", "aud"] {
-        assert_eq!(site.user(told, LATEST), vetoed);
+        assert_eq!(latest(&site, told), vetoed);
     }
     let_a_week_pass(&site);
     decide(&site, "olga", "refuse", &vetoed);
