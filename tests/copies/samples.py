@@ -4,6 +4,7 @@ import dataclasses
 import itertools
 from collections.abc import Callable
 
+from tests.harness.approvals import run_approved
 from tests.harness.processes import wait_for
 
 from .database import REGION, Database
@@ -94,7 +95,8 @@ def apply_access_file(database: Database) -> None:
 
 @sample(SERVER_SAMPLES, "Keyring")
 def create_keyring(database: Database) -> None:
-    database.program.run(f"keyring create --backup {database.program.url('keys')} --custodian ana.pub --custodian ben.pub")
+    program = database.program
+    run_approved(program, f"keyring create --backup {program.url('keys')} --custodian ana.pub --custodian ben.pub", "otto")
     # The record names the members that have a copy, and this call gives one to all.
     database.run("CALL keyring.status()")
 

@@ -317,3 +317,25 @@ def test_an_access_file_does_not_take_a_later_fork_from_its_tenant(database):
     program.refuses("is a copy of a tenant's graph", "access apply tenants.toml --yes")
     database.run("CALL tenant.assignGraph('main', 'ferry_fork')")
     program.run("access apply tenants.toml --yes")
+
+
+def test_a_denial_on_a_replaced_graph_is_refused(database):
+    create(database, "estuary")
+    database.run("CREATE ALIAS delta FOR DATABASE estuary")
+    successor = database.start_release("delta")
+    database.promote("delta")
+    with refusal(f"has been replaced by `{successor}`"):
+        database.run(denial("estuary", "Heron"))
+    with refusal("has been replaced"):
+        set_policy(database, "estuary", forbid("Heron"))
+
+
+def test_the_graph_that_is_restored_under_its_own_name_covers_an_earlier_trial(database):
+    create(database, "fjord")
+    backup = database.back_up("fjord")
+    database.run("DROP DATABASE fjord")
+    database.restore(backup, "fjord", "fjord_trial")
+    database.run(denial("fjord_trial", "Ibis"))
+    database.restore(backup, "fjord", "fjord")
+    database.run(denial("fjord", "Heron"))
+    assert_hidden(database, fjord={"Heron", "Ibis"}, fjord_trial={"Heron", "Ibis"})

@@ -46,9 +46,9 @@ def original(pytestconfig):
         settings = {"RETROGRAPH_BACKUP_KEY_FILE": str(program.folder / "backup.key")}
         with sites.server(dataclasses.replace(program, settings=settings)) as site, Database(site, "") as database:
             database.add_user("dismissed", "reader")
-            database.add_user("otto", "ombudsperson")
             database.run("CREATE DATABASE spare")
             program.run(f"keyring create --backup {program.url('keys')} --custodian ana.pub --custodian ben.pub")
+            database.add_user("otto", "ombudsperson")
             [hold] = database.run("CALL hold.place('harbor', '12', 'Court order 88')")
             [request] = database.run("CALL hold.release($id, 'case closed')", id=hold["id"])
             database.run("CALL approval.approve($id)", "system", "otto", id=request["approval"])
@@ -102,6 +102,10 @@ def test_a_restored_database_is_a_copy_until_it_is_confirmed(original, medium):
             copy.refuses("restore confirm", command)
         assert_approval_is_void(database, original.hold)
 
+        with refusal("restore confirm"):
+            database.run("DROP USER otto")
+        database.run("ALTER USER otto SET STATUS SUSPENDED")
+
         outdated = copy.rows("restore confirm --dry-run")
         counts = {row["what"]: row["count"] for row in outdated}
         assert_equal((counts["users"], counts["legal holds"]), (3, 1))
@@ -119,6 +123,19 @@ def test_a_restored_database_is_a_copy_until_it_is_confirmed(original, medium):
         assert files(copy.folder / "repository").keys() - before.keys(), "the confirmed database does not use the repository"
 
 
+def test_a_backup_directory_leaves_the_stores_of_its_database_alone(original):
+    backup = original.program.on("kept")
+    shutil.copytree(backup.folder / "backup", backup.folder / backup.data)
+    envelope = max((backup.folder / "keys").glob("*/*.escrow"))
+    backup.run(f"keyring restore {envelope} --key ana.key --key ben.key")
+    outside = [backup.folder / name for name in OUTSIDE]
+    before = files(*outside)
+    for command in "tier run harbor", "keyring status", f"backup create {backup.url('repository')} --key backup.key":
+        done = backup.attempt(command)
+        assert "is a backup" in done.stdout + done.stderr, done
+    assert files(*outside) == before, "the backup has written to a store of its database"
+
+
 def assert_approval_is_void(database: Database, hold: str) -> None:
     assert_equal([row["state"] for row in database.run("CALL approval.list()")], ["expired"])
     with refusal("reason"):
@@ -132,6 +149,9 @@ def assert_only_read(backup: Program, graph: str) -> None:
     backup.run("graph list")
     for command, *texts in [[f"query {graph}", "CREATE (:Note)"], ["graph create other"], [f"graph drop {graph}"]]:
         assert backup.attempt(command, *texts).returncode != 0, command
+    assert backup.attempt(f"query {graph} --receipt answer.cose", "RETURN 1").returncode != 0
+    backup.run("backup key other.key")
+    assert "is a backup" in backup.attempt(f"backup create {backup.url('repository')} --key other.key").stderr
     assert backup.attempt("restore confirm --dry-run").returncode != 0
     assert files(backup.folder / backup.data) == before, "a command has changed the backup"
 

@@ -13,6 +13,7 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+from tests.harness.approvals import run_approved
 from tests.harness.program import Program
 
 DESCRIPTION = "Minutes of the harbor board"
@@ -169,7 +170,7 @@ def test_a_release_needs_the_approval_and_both_custodians_and_works_once(program
 
 
 def test_the_backup_of_the_keyring_opens_only_with_both_keys(program):
-    program.run("keyring create --custodian ana.pub --custodian ben.pub --backup", program.url("keys"))
+    run_approved(program, f"keyring create --custodian ana.pub --custodian ben.pub --backup {program.url('keys')}", "otto")
     [backup] = (path.relative_to(program.folder) for path in program.folder.glob("keys/*/*.escrow"))
     done = example(program, open_envelope.__file__, f"{backup} ana.key ben.key")
     assert done.stdout == (program.folder / "data/keyring").read_bytes(), done.stderr

@@ -12,6 +12,7 @@ import pytest
 from neo4j.time import Duration
 
 from tests.harness import sites
+from tests.harness.approvals import run_approved
 from tests.harness.assertions import assert_equal
 from tests.harness.program import Row
 from tests.harness.sites import PASSWORD, Site
@@ -57,7 +58,8 @@ def site(program):
             program.run(f"escrow keygen {user}.key")
         for user in "ana", "ben":
             program.run(f"escrow enrol {user}.pub {site.credential(user)}")
-        program.run(f"keyring create --backup {program.url('keys')} --custodian ana.pub --custodian ben.pub")
+        site.credential("otto")
+        run_approved(program, f"keyring create --backup {program.url('keys')} --custodian ana.pub --custodian ben.pub", "otto")
         (program.folder / "minutes.txt").write_text("The board knew.\n")
         program.run("escrow deposit minutes.txt --custodian ana --custodian ben --description Minutes --receipt minutes.cose")
         site.run("system", "CALL hold.place('harbor', '12', 'Court order 88')")

@@ -26,6 +26,8 @@ pub struct Custody {
     pub(crate) open_store: OpenStore,
     /// The cluster, if there is one.
     pub(crate) members: Option<Members>,
+    /// Whether there may be ombudspersons who exist only in tokens.
+    pub(crate) has_token_approvers: bool,
     /// Held while holds or erasures change, because a hold is written to two logs.
     pub(crate) changing: Mutex<()>,
     /// Held while the backup of the keyring is written, so that an older one is never written after a newer one.
@@ -65,6 +67,9 @@ impl Custody {
             database: Arc::downgrade(registry.database()),
             open_store,
             members: registry.members(),
+            has_token_approvers: registry
+                .authenticator()
+                .is_some_and(|it| it.tokens_can_give(OMBUDSPERSON)),
             changing: Mutex::default(),
             backing_up: Mutex::default(),
         });
@@ -79,7 +84,7 @@ impl Custody {
         }
         registry.procedures_for_users([holds::release_entry(&custody)]);
         if let Some(authenticator) = registry.authenticator() {
-            let has_token_approvers = authenticator.tokens_can_give(OMBUDSPERSON);
+            let has_token_approvers = custody.has_token_approvers;
             authenticator.directory().guard_by(Arc::new(TwoPersons {
                 has_token_approvers,
             }));

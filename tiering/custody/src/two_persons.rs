@@ -72,14 +72,21 @@ impl Account {
         ])
     }
 
-    /// The changes that would keep this ombudsperson from a veto, or give them more to decide.
-    fn shifts(&self, after: &Self, is_own: bool) -> Vec<String> {
+    /// The changes that would keep this ombudsperson from a veto, or give them more to decide. `may_lock_out` allows a suspension and
+    /// the drop of a key.
+    fn shifts(&self, after: &Self, may_lock_out: bool) -> Vec<String> {
         let name = &self.name;
         let drops_key = self.keys.iter().any(|key| !after.keys.contains(key));
         let [was_suspended, is_suspended] = [self, after].map(|it| it.is_suspended == Some(true));
         holding([
-            (!is_own && drops_key, format!("drop an API key of `{name}`")),
-            (is_suspended && !was_suspended, format!("suspend `{name}`")),
+            (
+                !may_lock_out && drops_key,
+                format!("drop an API key of `{name}`"),
+            ),
+            (
+                !may_lock_out && is_suspended && !was_suspended,
+                format!("suspend `{name}`"),
+            ),
             (
                 was_suspended && !is_suspended,
                 format!("let `{name}` in again"),
@@ -153,7 +160,7 @@ impl Findings {
         }
     }
 
-    fn of_accounts(&mut self, [before, after]: [&Persons; 2], author: &Author) {
+    fn of_accounts(&mut self, [before, after]: [&Persons; 2], author: &Author, is_restored: bool) {
         for (id, old) in &before.accounts {
             let (new, user) = (after.accounts.get(id), (id, &old.tenant));
             let is_own = author.id == *id && author.on_behalf_of.is_none();
@@ -164,7 +171,7 @@ impl Findings {
             self.add(user, takeovers);
             match new.filter(|new| new.approves()) {
                 _ if !old.approves() => {}
-                Some(new) => self.add(user, old.shifts(new, is_own)),
+                Some(new) => self.add(user, old.shifts(new, is_own || is_restored)),
                 None => self.add(
                     user,
                     vec![format!("remove the ombudsperson `{}`", old.name)],
@@ -241,6 +248,11 @@ pub(crate) fn trusted_from(records: &Records<'_>) -> Result<Option<SystemTime>, 
     Ok(found.first().and_then(|role| role.time("trustedFrom")))
 }
 
+/// Whether a stored user is an ombudsperson.
+pub(crate) fn has_approvers(records: &Records<'_>) -> Result<bool, QueryError> {
+    Ok(Persons::read(records)?.has_approvers())
+}
+
 /// The guard of the directory of users.
 pub(crate) struct TwoPersons {
     /// Whether there may be ombudspersons who exist only in tokens.
@@ -259,7 +271,8 @@ impl Guard for TwoPersons {
             let before = Persons::read(records)?;
             change(records)?;
             let (after, mut findings) = (Persons::read(records)?, Findings::default());
-            findings.of_accounts([&before, &after], author);
+            // A restore may have brought back an ombudsperson who has left, and who must be locked out before it is confirmed.
+            findings.of_accounts([&before, &after], author, database.is_unconfirmed());
             findings.of_enrolments([&before, &after])?;
             if self.has_token_approvers || before.has_approvers() {
                 findings.of_appointments([&before, &after]);

@@ -173,3 +173,13 @@ fn the_backup_of_the_keyring_is_moved_by_one_person() {
     .unwrap();
     assert_eq!(site.user("root", "CALL approval.list()"), "");
 }
+
+#[test]
+fn a_keyring_is_created_by_two_persons_once_there_is_an_ombudsperson() {
+    let site = Site::bare();
+    let text = resealing(&site).replace("configure", "create");
+    let id = request(&site, "root", &text);
+    assert!(!site.path("own").exists());
+    decide(&site, "olga", "approve", &id);
+    site.user("root", &text);
+}

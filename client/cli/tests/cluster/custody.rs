@@ -105,14 +105,13 @@ fn an_erasure_waits_for_a_hold_and_is_final_only_when_every_member_has_destroyed
         "file://{}/keys",
         shared.0.members[0].retrograph.directory().display()
     );
-    let created = shared
-        .run(
-            1,
-            "admin",
-            "keyring create --custodian ana.pub --custodian ben.pub --output csv --backup",
-            &[&keys],
-        )
+    let create = "keyring create --custodian ana.pub --custodian ben.pub --output csv --backup";
+    let refusal = shared.run(1, "admin", create, &[&keys]).err;
+    let (_, request) = refusal.split_once("approval approve ").expect(&refusal);
+    shared
+        .run(2, "olga", "approval approve", &[&request[..12]])
         .success();
+    let created = shared.run(1, "admin", create, &[&keys]).success();
     assert_eq!(created.matches(".escrow").count(), 3, "{created}");
     shared
         .0

@@ -169,18 +169,21 @@ impl Database {
         are_holds_unconfirmed(self.system.graph())
     }
 
-    /// Whether the database is a copy that must not write to a repository, a cold store or the keyring's backup. It counts as one if
+    /// Whether the database is a backup or a copy, which must not write to a repository, a cold store or the keyring's backup. It counts as one if
     /// that cannot be told.
     #[must_use]
     pub fn is_unconfirmed(&self) -> bool {
-        !self.unconfirmed().is_ok_and(|found| found.is_none())
+        self.check_confirmed("").is_err()
     }
 
-    /// Refuses an action outside of the data directory, such as "writes to no repository", if the database is a copy.
+    /// Refuses an action outside of the data directory, such as "writes to no repository", if the database is a backup or a copy.
     ///
     /// # Errors
     /// It is one.
     pub fn check_confirmed(&self, refusal: &'static str) -> Result<(), DatabaseError> {
+        if self.is_read_only() && Self::is_backup(self.path()) {
+            return Err(DatabaseError::IsBackup(refusal));
+        }
         match self.unconfirmed()? {
             Some(_) => Err(DatabaseError::Unconfirmed(refusal)),
             None => Ok(()),

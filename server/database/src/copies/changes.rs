@@ -42,6 +42,28 @@ impl Records<'_> {
             .map(drop)
     }
 
+    /// Puts a restored graph in the place of its dropped original. One that has the original's name also becomes the source of a graph
+    /// that was restored earlier under another name, such as a trial, whose denials it keeps.
+    fn succeed_dropped(&self, original: u64, restored: &GraphInfo) -> Result<(), QueryError> {
+        let text = "MATCH (d:DroppedGraph {group: $group, name: $name}), (s:Graph {group: d.source}) \
+                    WHERE s.group > d.group AND s.parent IS NULL RETURN s {.group}";
+        let earlier = self.run(
+            text,
+            [
+                ("group", int(original)),
+                ("name", Value::String(Arc::clone(&restored.name))),
+            ],
+        )?;
+        self.hand_over(original, restored.group)?;
+        let Some(earlier) = earlier.first().map(|graph| graph.count("group")) else {
+            return Ok(());
+        };
+        let inherited = Policies::read(&self.state())?.inherited_in_service(restored.group);
+        let ending = inherited.iter().filter(|it| it.source == earlier);
+        self.give_policies("Policy", restored.group, ending.map(|it| &it.policy))?;
+        self.hand_over(earlier, restored.group)
+    }
+
     /// Puts the graph of one group in the place of another: the aliases move, and the graph that is left goes on standby, as a copy
     /// of its successor.
     ///
@@ -106,7 +128,7 @@ impl Database {
             let text = "MATCH (g:Graph {group: $group}) WHERE g.tenant IS NOT NULL MERGE (:Tenant {name: g.tenant})";
             records.run(text, [("group", int(group))])?;
             match origin {
-                Origin::Dropped(_) => records.hand_over(copy.original, group),
+                Origin::Dropped(_) => records.succeed_dropped(copy.original, info),
                 Origin::Listed | Origin::Foreign(_) => Ok(()),
             }
         })

@@ -141,8 +141,41 @@ impl Policies {
     /// The groups of the graphs whose denials cover the graph of a group. A graph on standby is exempt from those of its own source,
     /// so that a release can rehearse a revocation; only administrators can name such a graph.
     fn covering(&self, group: u64) -> impl Iterator<Item = u64> {
-        let is_standby = self.lineage.copies.get(&group) == Some(&true);
-        self.lineage.sources_of(group).skip(is_standby.into())
+        self.lineage
+            .sources_of(group)
+            .skip(self.is_standby(group).into())
+    }
+
+    fn is_standby(&self, group: u64) -> bool {
+        self.lineage.copies.get(&group) == Some(&true)
+    }
+
+    fn name(&self, group: u64) -> Arc<str> {
+        self.lineage.names.get(&group).cloned().unwrap_or_default()
+    }
+
+    /// Refuses new denials on a graph that a release has replaced. Whoever names it by habit means the graph in service.
+    ///
+    /// # Errors
+    /// One of the policies is such a denial.
+    pub fn check_in_service(&self, added: &[StoredPolicy]) -> Result<(), DatabaseError> {
+        for (policy, group) in added
+            .iter()
+            .filter_map(|policy| Some((policy, policy.group?)))
+        {
+            let is_successor =
+                |source: &u64| *source > group && self.lineage.names.contains_key(source);
+            if self.is_standby(group)
+                && let Some(successor) = self.lineage.sources_of(group).filter(is_successor).last()
+                && policy.denying_text().is_some()
+            {
+                return Err(DatabaseError::DenialOnReplaced {
+                    graph: self.name(group),
+                    successor: self.name(successor),
+                });
+            }
+        }
+        Ok(())
     }
 
     /// The groups of the copies of the graph of a group, and of their copies.
@@ -196,10 +229,15 @@ impl Policies {
             }
             let mut inherited = after.lacking(copy, self.covering(copy)).into_iter();
             if let Some(staying) = inherited.find(|it| lifted.contains(&meaning(&it.policy))) {
-                let name = |group| self.lineage.names.get(&group).cloned().unwrap_or_default();
+                // The candidate of a release is removed with the refusal, so the message names the graph of the release.
+                let released = self
+                    .lineage
+                    .sources_of(copy)
+                    .next()
+                    .filter(|_| self.is_standby(copy));
                 return Err(DatabaseError::InheritedDenial {
-                    graph: name(copy),
-                    of: name(staying.source),
+                    graph: self.name(released.unwrap_or(copy)),
+                    of: self.name(staying.source),
                     policy: staying.policy.name,
                 });
             }

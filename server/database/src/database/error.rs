@@ -187,6 +187,19 @@ pub enum DatabaseError {
         "this database was restored, and {0} until an administrator runs `retrograph restore confirm`"
     )]
     Unconfirmed(&'static str),
+    /// A backup directory is to act on the stores of its database.
+    #[error("this directory is a backup, and {0}, because its database may have gone on")]
+    IsBackup(&'static str),
+    /// A denial is to be added to a graph that a release has replaced.
+    #[error(
+        "graph `{graph}` has been replaced by `{successor}`, which a denial on `{graph}` would not cover; name `{successor}` or its alias"
+    )]
+    DenialOnReplaced {
+        /// The graph on standby.
+        graph: Arc<str>,
+        /// The graph in its place.
+        successor: Arc<str>,
+    },
     /// A graph without a source is to be detached.
     #[error("graph `{0}` is not attached to a source: it is no copy, or has been detached already")]
     NotAttached(Arc<str>),

@@ -1,5 +1,6 @@
 //! The keys that sign receipts and tree heads: in the data directory, sealed.
 
+use std::io;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -10,6 +11,8 @@ use retrograph_keys::{
 };
 
 use super::ReceiptError;
+
+use crate::database::Database;
 
 /// The name of the key that signs, and the beginning of those of the ledgers.
 pub(super) const NAME: &str = "retrograph";
@@ -95,6 +98,20 @@ fn publish(directory: &Path, key: &StoredKey) -> Result<(), KeyError> {
 /// Seconds since 1970.
 fn now() -> u64 {
     u64::try_from(MachineClock.now().0.div_euclid(1_000_000)).unwrap_or(0)
+}
+
+impl Database {
+    /// The folder of the signing keys. Opening them makes them, which would change a backup, and hide that an old backup is one.
+    pub(super) fn keys_folder(&self) -> Result<&Path, KeyError> {
+        match self.is_read_only() && !has_keys(self.path()) {
+            false => Ok(self.path()),
+            true => Err(KeyError::Io {
+                action: "make signing keys in",
+                path: self.path().to_owned(),
+                source: io::Error::other("the directory is a backup, or can only be read"),
+            }),
+        }
+    }
 }
 
 /// Whether a data directory has signing keys.

@@ -162,7 +162,7 @@ impl Database {
             Some(known) => known.signed,
             None => {
                 let head = TreeHead::new(&origin(id, graph.ledger_incarnation()), size, root)?;
-                let keys = self.receipts.keys.open(self.path())?;
+                let keys = self.receipts.keys.open(self.keys_folder()?)?;
                 let key = self.signing_key()?.key;
                 Arc::new(SignedHead::sign(head, &*keys, &key)?)
             }

@@ -84,7 +84,7 @@ impl Database {
 
     /// Has a note recorded that introduces a key. If that is a key of this server, its signatures are kept with it.
     pub(super) fn record_key(&self, note: &SignedNote) -> Result<(), ReceiptError> {
-        match self.receipts.keys.open(self.path())?.certify(note) {
+        match self.receipts.keys.open(self.keys_folder()?)?.certify(note) {
             Ok(()) | Err(KeyError::OtherKey) => self.record(key_record(note), &mut HashSet::new()),
             Err(error) => Err(error.into()),
         }

@@ -88,7 +88,7 @@ impl Database {
     /// # Errors
     /// The files of keys cannot be read or written.
     pub fn signing_key(&self) -> Result<StoredKey, ReceiptError> {
-        self.receipts.keys.current(self.path())
+        self.receipts.keys.current(self.keys_folder()?)
     }
 
     /// Signs a note with the [signing key](Self::signing_key). Its first line must name a purpose of its own, so that it cannot
@@ -97,7 +97,7 @@ impl Database {
     /// # Errors
     /// The keys cannot be used, or that key has been exchanged.
     pub fn sign_note(&self, note: &mut SignedNote, key: &VerifierKey) -> Result<(), ReceiptError> {
-        Ok(note.sign(&*self.receipts.keys.open(self.path())?, key)?)
+        Ok(note.sign(&*self.receipts.keys.open(self.keys_folder()?)?, key)?)
     }
 
     /// Makes another key in place of the one that signs. The old one vouches for it, unless it is lost; its receipts
@@ -106,7 +106,7 @@ impl Database {
     /// # Errors
     /// The files of keys cannot be read or written, or the old key is locked and was not said to be lost.
     pub fn exchange_signing_key(&self, is_lost: bool) -> Result<StoredKey, ReceiptError> {
-        self.receipts.keys.exchange(self.path(), is_lost)
+        self.receipts.keys.exchange(self.keys_folder()?, is_lost)
     }
 
     /// Has the keys sealed with a passphrase, and not with a key of the machine; before anything is signed.
@@ -119,7 +119,7 @@ impl Database {
         &self,
         make: impl FnOnce(SigningKey<'_>) -> T,
     ) -> Result<T, ReceiptError> {
-        let keys = self.receipts.keys.open(self.path())?;
+        let keys = self.receipts.keys.open(self.keys_folder()?)?;
         let key = self.signing_key()?.key;
         let failed = Mutex::new(None);
         let sign = |message: &[u8]| match keys.sign(key.public(), message) {

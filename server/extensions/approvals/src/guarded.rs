@@ -14,6 +14,7 @@ use retrograph_identity::{Author, Records};
 use retrograph_server::Database;
 
 use crate::approval::{Approval, Request, VALIDITY, decisions};
+use crate::refused;
 
 /// The kind of the requests.
 const KIND: &str = "guard.change";
@@ -127,6 +128,17 @@ pub fn commit_guarded(
         let Some((change, user)) = work(records)?.zip(author.user.as_ref()) else {
             return Ok(());
         };
+        if author.on_behalf_of.is_some() {
+            let message = format!(
+                "it takes two persons to {}, and that cannot be requested for another user",
+                change.subject
+            );
+            return Err(Refusal::Forbidden(message).into());
+        }
+        // Nobody could veto during the waiting period, because a restored database admits only administrators.
+        let confirmed =
+            database.check_confirmed_or_scratch("makes no change that takes two persons");
+        confirmed.map_err(|error| refused(error.to_string()))?;
         match change.open_request(records, author)? {
             Some(request) if change.is_allowed_by(&request) => request.mark_used(records),
             Some(request) => Err(change.refusal(&request)),

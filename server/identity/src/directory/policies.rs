@@ -87,6 +87,7 @@ impl Directory {
             removed: Vec::from_iter(old.cloned()),
             added: vec![new_policy(group, name, text)],
         };
+        snapshot.policies.check_in_service(&changes.added)?;
         let verb = if old.is_some() { "change" } else { "create" };
         self.change_policies(
             actor,

@@ -53,6 +53,7 @@ impl Directory {
             HashSet::<_>::from_iter(snapshot.policies.stored.iter().filter_map(identity));
         let mut added = privileges.expanded(&snapshot, effect, &privileges.graphs)?;
         added.retain(|policy| identity(policy).is_some_and(|identity| known.insert(identity)));
+        snapshot.policies.check_in_service(&added)?;
         for policy in &added {
             self.compiled.of(policy)?;
         }

@@ -115,6 +115,9 @@ pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, 
         // The restored database may be a copy for a drill, and the backup that of an original which still runs.
         return Err("the database was restored, and leaves the backup of the keyring alone until `retrograph restore confirm`".to_owned());
     }
+    database
+        .check_confirmed("leaves the backup of the keyring alone")
+        .map_err(text_of)?;
     let written = backup::write(custody, &keyring, &settings, &mut probes)?;
     backup::remove_former(custody, &keyring, (&settings, &written), &mut probes)?;
     backup::check_soft_delete(&settings)?;

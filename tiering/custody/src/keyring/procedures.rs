@@ -8,7 +8,7 @@ use retrograph_engine::{Needs, QueryError};
 use retrograph_escrow::PublicKey;
 use retrograph_graph::rows::meta::CUSTODY_FORMAT;
 use retrograph_graph::value::Value;
-use retrograph_identity::{Author, DEFAULT_TENANT, Rows};
+use retrograph_identity::{Author, DEFAULT_TENANT, Records, Rows};
 use retrograph_keyring::Keyring;
 use retrograph_server::Field;
 use url::Url;
@@ -16,7 +16,7 @@ use url::Url;
 use super::{Settings, add_holders, backup, find, holders, settings, settle_all};
 use crate::OMBUDSPERSON;
 use crate::procedure::{Call, Declared, failed, int, list_of, refused, texts_type};
-use crate::two_persons::trusted_from;
+use crate::two_persons::{has_approvers, trusted_from};
 
 pub(crate) fn procedures() -> Vec<Declared> {
     let statuses = || {
@@ -134,6 +134,22 @@ fn create(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             "a keyring needs storage format {CUSTODY_FORMAT}, which a member does not allow yet"
         )));
     }
+    // The backup is written before the record, so the approval is used up first.
+    commit_guarded(
+        database,
+        &Author::from(call.context.caller),
+        "create a keyring",
+        |records| {
+            let subject = format!(
+                "create a keyring that is sealed to {}",
+                custodians(&given)?.join(" and ")
+            );
+            let is_guarded = call.custody.has_token_approvers || has_approvers(records)?;
+            is_guarded
+                .then(|| sealing(records, subject, &given))
+                .transpose()
+        },
+    )?;
     // One that was restored, or that an interrupted call has left, is taken over.
     let keyring = database
         .keyring()
@@ -194,21 +210,32 @@ fn configure(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             ..settings
         };
         records.save(&[], &settings)?;
-        let change = GuardedChange {
-            subject: format!(
-                "seal the keyring to {} in the place of {}",
-                new.join(" and "),
-                old.join(" and ")
-            ),
-            circumstances: given.custodian_keys.concat(),
-            role: OMBUDSPERSON,
-            tenant: DEFAULT_TENANT.into(),
-            concerned: Vec::new(),
-            approvable_from: trusted_from(records)?,
-        };
-        Ok((old != new).then_some(change))
+        let subject = format!(
+            "seal the keyring to {} in the place of {}",
+            new.join(" and "),
+            old.join(" and ")
+        );
+        (old != new)
+            .then(|| sealing(records, subject, &given))
+            .transpose()
     })?;
     status(call)
+}
+
+/// The guarded change that lets the custodians of some settings open the keyring.
+fn sealing(
+    records: &Records<'_>,
+    subject: String,
+    settings: &Settings,
+) -> Result<GuardedChange, QueryError> {
+    Ok(GuardedChange {
+        subject,
+        circumstances: settings.custodian_keys.concat(),
+        role: OMBUDSPERSON,
+        tenant: DEFAULT_TENANT.into(),
+        concerned: Vec::new(),
+        approvable_from: trusted_from(records)?,
+    })
 }
 
 /// The names of the custodians, with the fingerprints of their keys.

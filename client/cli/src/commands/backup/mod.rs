@@ -13,9 +13,9 @@ use retrograph_backup::{Backups, RepositoryKey};
 use retrograph_engine::AsOf;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::value::Value;
-use retrograph_server::Database;
 use retrograph_server::Repositories;
 use retrograph_server::{BackupRequest, MemberIdentity, RestoreRequest};
+use retrograph_server::{Database, DatabaseError};
 
 use self::arguments::{BackupAction, RepositoryArguments, RestoreAction, RestoreArguments};
 use self::repository::options;
@@ -154,6 +154,10 @@ fn create(
                     Kind::Data,
                     "a stopped member can be backed up only to a directory; start it, which needs no majority",
                 ));
+            }
+            // A backup from before format 6 has no note by which the database would refuse this itself.
+            if Database::is_kept_backup(data)? {
+                return Err(DatabaseError::IsBackup("writes to no repository").into());
             }
             let backups = Backups::attach(open_to_look(data)?, options(access)?.0, None);
             watch::here(&backups, "backing up", |cancel| {
