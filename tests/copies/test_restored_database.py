@@ -162,7 +162,9 @@ def assert_only_read(backup: Program, graph: str) -> None:
 def test_commands_do_not_change_a_backup(program):
     program.run("graph create shop")
     program.run("query shop", "CREATE (:Order)")
+    program.run("query shop --receipt orders.cose", "MATCH (o:Order) RETURN count(o)")
     program.run(f"backup create {program.folder / 'backup'}")
+    assert "identical" in program.on("backup").attempt("replay orders.cose").stderr
     assert_only_read(program.on("backup"), "shop")
 
 

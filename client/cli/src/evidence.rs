@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
+use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
 use retrograph_heads::SignedHead;
 use retrograph_keys::VerifierKey;
@@ -175,7 +176,13 @@ pub fn use_graph_of(
         )?;
         let is_own = id == [[Value::string(&*own)]];
         let has_it = (is_own || copy.is_none())
-            && !rows(session, "CALL graph.receipt($id) YIELD receipt RETURN [1]")?.is_empty();
+            && match rows(session, "CALL graph.receipt($id) YIELD receipt RETURN [1]") {
+                // A backup has no key to sign the receipt again, which a replay does not need. The next call meets any other cause.
+                Err(failure) if is_own && failure.error_code == Some(ErrorCode::Unavailable) => {
+                    true
+                }
+                found => !found?.is_empty(),
+            };
         if is_own {
             return Ok(has_it);
         }
