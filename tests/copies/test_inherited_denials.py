@@ -330,12 +330,21 @@ def test_a_denial_on_a_replaced_graph_is_refused(database):
         set_policy(database, "estuary", forbid("Heron"))
 
 
-def test_the_graph_that_is_restored_under_its_own_name_covers_an_earlier_trial(database):
+def test_the_graph_that_is_restored_under_its_own_name_covers_the_earlier_trials(database):
     create(database, "fjord")
     backup = database.back_up("fjord")
     database.run("DROP DATABASE fjord")
-    database.restore(backup, "fjord", "fjord_trial")
-    database.run(denial("fjord_trial", "Ibis"))
+    for trial in "fjord_one", "fjord_two":
+        database.restore(backup, "fjord", trial)
+    database.run(denial("fjord_one", "Ibis"))
     database.restore(backup, "fjord", "fjord")
     database.run(denial("fjord", "Heron"))
-    assert_hidden(database, fjord={"Heron", "Ibis"}, fjord_trial={"Heron", "Ibis"})
+    both = {"Heron", "Ibis"}
+    assert_hidden(database, fjord=both, fjord_one=both, fjord_two=both)
+
+    # A trial that is dropped and restored under its own name stays a copy.
+    backup = database.back_up("fjord_one")
+    database.run("DROP DATABASE fjord_one")
+    database.restore(backup, "fjord_one", "fjord_one")
+    database.run(denial("fjord", "Tern"))
+    assert_hidden(database, fjord_one=SHIPS, fjord_two=SHIPS)

@@ -132,3 +132,12 @@ def test_one_administrator_releases_no_hold_opens_no_deposit_and_obtains_no_keyr
         assert pending
         for request in pending:
             run(otto, "CALL approval.refuse($id)", id=request["id"])
+
+
+def test_a_guarded_change_is_not_requested_under_the_name_of_another_user(site):
+    site.run("system", f"CREATE USER deputy SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED", "GRANT ROLE admin TO deputy")
+    with site.connect() as admin:
+        before = run(admin, "CALL approval.list()")
+        with pytest.raises(neo4j.exceptions.Forbidden, match="cannot be requested for another user"):
+            admin.execute_query("CALL apiKey.create('otto', 'tool')", database_="system", impersonated_user_="deputy")
+        assert_equal(run(admin, "CALL approval.list()"), before)

@@ -173,7 +173,11 @@ impl Database {
     /// that cannot be told.
     #[must_use]
     pub fn is_unconfirmed(&self) -> bool {
-        self.check_confirmed("").is_err()
+        self.is_unserved_backup() || !self.unconfirmed().is_ok_and(|found| found.is_none())
+    }
+
+    fn is_unserved_backup(&self) -> bool {
+        self.is_read_only() && Self::is_backup(self.path())
     }
 
     /// Refuses an action outside of the data directory, such as "writes to no repository", if the database is a backup or a copy.
@@ -181,7 +185,7 @@ impl Database {
     /// # Errors
     /// It is one.
     pub fn check_confirmed(&self, refusal: &'static str) -> Result<(), DatabaseError> {
-        if self.is_read_only() && Self::is_backup(self.path()) {
+        if self.is_unserved_backup() {
             return Err(DatabaseError::IsBackup(refusal));
         }
         match self.unconfirmed()? {

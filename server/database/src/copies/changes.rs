@@ -42,26 +42,27 @@ impl Records<'_> {
             .map(drop)
     }
 
-    /// Puts a restored graph in the place of its dropped original. One that has the original's name also becomes the source of a graph
-    /// that was restored earlier under another name, such as a trial, whose denials it keeps.
+    /// Puts a restored graph in the place of its dropped original. A graph that has the original's name also becomes the source of the
+    /// trials, which were restored from that original earlier under other names, and keeps their denials.
     fn succeed_dropped(&self, original: u64, restored: &GraphInfo) -> Result<(), QueryError> {
-        let text = "MATCH (d:DroppedGraph {group: $group, name: $name}), (s:Graph {group: d.source}) \
-                    WHERE s.group > d.group AND s.parent IS NULL RETURN s {.group}";
-        let earlier = self.run(
-            text,
-            [
-                ("group", int(original)),
-                ("name", Value::String(Arc::clone(&restored.name))),
-            ],
-        )?;
-        self.hand_over(original, restored.group)?;
-        let Some(earlier) = earlier.first().map(|graph| graph.count("group")) else {
+        let group = restored.group;
+        self.hand_over(original, group)?;
+        let text = "MATCH (:DroppedGraph {group: $original, name: $name}), (trial:Graph {restoredFrom: $original}) RETURN trial {.group}";
+        let name = Value::String(Arc::clone(&restored.name));
+        let trials = self.run(text, [("original", int(original)), ("name", name)])?;
+        let is_trial = |source: &u64| trials.iter().any(|trial| trial.count("group") == *source);
+        let policies = Policies::read(&self.state())?;
+        let sources = Vec::from_iter(policies.lineage.sources_of(group));
+        // Each restore became a copy of the one before it, so the first trial is the most distant source.
+        let Some(first) = sources.iter().rposition(is_trial) else {
             return Ok(());
         };
-        let inherited = Policies::read(&self.state())?.inherited_in_service(restored.group);
-        let ending = inherited.iter().filter(|it| it.source == earlier);
-        self.give_policies("Policy", restored.group, ending.map(|it| &it.policy))?;
-        self.hand_over(earlier, restored.group)
+        let (passed, remaining) = sources.split_at(first + 1);
+        let inherited = policies.inherited_in_service(group);
+        let ending = inherited.iter().filter(|it| passed.contains(&it.source));
+        self.give_policies("Policy", group, ending.map(|it| &it.policy))?;
+        self.set_source(group, remaining.first().copied().unwrap_or(group))?;
+        self.set_source(sources[first], group)
     }
 
     /// Puts the graph of one group in the place of another: the aliases move, and the graph that is left goes on standby, as a copy
@@ -108,6 +109,10 @@ impl Database {
             ("parent", copy.forked_at.map(|_| int(copy.original))),
             ("forkedAt", copy.forked_at.map(|version| int(version.0))),
             ("source", Some(int(source))),
+            (
+                "restoredFrom",
+                matches!(origin, Origin::Dropped(_)).then(|| int(copy.original)),
+            ),
         ];
         let fields = Value::map(
             fields

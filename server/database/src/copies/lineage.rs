@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! (:Graph {group, source}), (:DroppedGraph {group, source})
+//! (:Graph {restoredFrom})   the group of the original, if that was dropped before the restore
 //! ```
 //!
 //! A detached copy is its own source. A dropped graph remains a link between its source and its copies. Unlike `parent`, which says

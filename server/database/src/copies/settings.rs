@@ -66,7 +66,7 @@ const CORE: [SettingKind; 5] = [
         PROPERTY,
         [
             "UNWIND keys(g) AS name WITH name, {value: g[name]} AS fields WHERE NOT name IN \
-               ['name', 'group', 'incarnation', 'ownSince', 'created', 'parent', 'forkedAt', 'source', 'founders', 'standby', 'frozen']",
+               ['name', 'group', 'incarnation', 'ownSince', 'created', 'parent', 'forkedAt', 'source', 'restoredFrom', 'founders', 'standby', 'frozen']",
             "SET g += apoc.map.fromPairs([[$name, null]])",
             "SET g += apoc.map.fromPairs([[$name, $fields.value]])",
         ],
