@@ -185,3 +185,65 @@ tests:
         exp_samples: [{labels: '{}', value: 1}]
       - {<<: *lags, eval_time: 13m}
       - {<<: *lags, eval_time: 25m, exp_samples: []}
+
+  - name: the first event of a privacy budget is a ticket for an hour, which names the budget
+    interval: 1m
+    input_series:
+      - {series: 'up{job="retrograph", instance="a"}', values: 1x80}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="a"}', values: 1800000000.25x80}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="a", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: _x10 1x70
+    alert_rule_test:
+      - {alertname: RetrographPrivacyBudget, eval_time: 9m, exp_alerts: []}
+      - &budget
+        alertname: RetrographPrivacyBudget
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: retrograph, instance: a, graph: harbor, scope: analyst, holder: ana, level: "80", severity: ticket, cause: none}
+            exp_annotations: {summary: The privacy budget of analyst ana on graph harbor has reached 80 %}
+      - {<<: *budget, eval_time: 69m}
+      - {<<: *budget, eval_time: 71m, exp_alerts: []}
+
+  - name: restarts and gaps in the scrapes neither hide an event of a privacy budget nor repeat one
+    interval: 1m
+    input_series:
+      # Each server counts an event at the start. Only some count another one, which is first seen after 150 minutes.
+      - {series: 'up{job="retrograph", instance="again"}', values: 1x220}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="again"}', values: 1800000000.25x220}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="again", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x149 2x70
+      - {series: 'up{job="retrograph", instance="again after a restart"}', values: 1x220}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="again after a restart"}', values: 1800000000.25x74 1800004500.5x145}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="again after a restart", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x74 stale _x74 1x70
+      - {series: 'up{job="retrograph", instance="again in a gap"}', values: 1x69 0x79 1x70}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="again in a gap"}', values: 1800000000.25x69 stale _x79 1800000000.25x70}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="again in a gap", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x69 stale _x79 2x70
+      - {series: 'up{job="retrograph", instance="again after a restart in a gap"}', values: 1x69 0x79 1x70}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="again after a restart in a gap"}', values: 1800000000.25x69 stale _x79 1800004500.5x70}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="again after a restart in a gap", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x69 stale _x79 1x70
+      - {series: 'up{job="retrograph", instance="only a restart"}', values: 1x220}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="only a restart"}', values: 1800000000.25x149 1800004500.5x70}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="only a restart", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x149 stale
+      - {series: 'up{job="retrograph", instance="only a gap"}', values: 1x69 0x79 1x70}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="only a gap"}', values: 1800000000.25x69 stale _x79 1800000000.25x70}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="only a gap", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x69 stale _x79 1x70
+      - {series: 'up{job="retrograph", instance="only Prometheus was down"}', values: 1x69 _x80 1x70}
+      - {series: 'retrograph_start_time_seconds{job="retrograph", instance="only Prometheus was down"}', values: 1800000000.25x69 _x80 1800000000.25x70}
+      - series: 'retrograph_privacy_budget_alerts_total{job="retrograph", instance="only Prometheus was down", graph="harbor", scope="analyst", holder="ana", level="80"}'
+        values: 1x69 _x80 1x70
+    promql_expr_test:
+      - &reached
+        expr: count by (instance) (ALERTS{alertname="RetrographPrivacyBudget", alertstate="firing"})
+        eval_time: 155m
+        exp_samples:
+          - {labels: '{instance="again"}', value: 1}
+          - {labels: '{instance="again after a restart"}', value: 1}
+          - {labels: '{instance="again in a gap"}', value: 1}
+          - {labels: '{instance="again after a restart in a gap"}', value: 1}
+      - {<<: *reached, eval_time: 149m, exp_samples: []}
+      - {<<: *reached, eval_time: 215m, exp_samples: []}

@@ -61,6 +61,18 @@ groups:
           sum by (job, instance) (rate(retrograph_requests_total{request!~"health|metrics|other", end="server_error"}[3d]))
           / sum by (job, instance) (rate(retrograph_requests_total{request!~"health|metrics|other"}[3d]))
 
+      # The counter of a privacy budget appears with the value 1, and does so again after a restart of its server, so
+      # increase() misses most events. Adding the start time gives a value that changes with each event, and only then.
+      - record: retrograph:privacy_level_mark
+        expr: (retrograph_privacy_budget_alerts_total > 0) + on (job, instance) group_left () retrograph_start_time_seconds
+      # It exists for one evaluation after an event. The earlier mark may be a day old, so a gap in the scrapes neither
+      # repeats an event nor hides one. The offset only leaves out the mark that was just recorded.
+      - record: retrograph:privacy_level_reached
+        expr: |
+          group without () (
+            retrograph:privacy_level_mark
+            unless retrograph:privacy_level_mark == last_over_time(retrograph:privacy_level_mark[1d] offset 1ms))
+
       # The other rules need samples of the server, and Prometheus drops those when a scrape fails.
       - alert: RetrographDown
         expr: |
@@ -292,12 +304,12 @@ groups:
           summary: "{{ $labels.instance }} keeps rejecting queries of tenant {{ $labels.tenant }}, which asks for more than its limits or the server allow"
       - alert: RetrographPrivacyBudget
         expr: |
-          (increase(retrograph_privacy_budget_alerts_total[1h]) > 0)
+          last_over_time(retrograph:privacy_level_reached[1h])
           + on (job, instance) group_left (cause)
           (retrograph:held_cause{alertname="RetrographPrivacyBudget"} or on (job, instance) retrograph:cause)
         labels: {severity: ticket}
         annotations:
-          summary: "A privacy budget has reached {{ $labels.level }} % on {{ $labels.instance }}"
+          summary: "The privacy budget of {{ $labels.scope }} {{ $labels.holder }} on graph {{ $labels.graph }} has reached {{ $labels.level }} %"
       - alert: RetrographGuardedChange
         expr: |
           (retrograph_guarded_changes_open > 0)
