@@ -15,6 +15,8 @@
 #   kubectl exec retrograph-0 -c join -- mv /var/lib/retrograph/arriving /var/lib/retrograph/first
 # The password of the first user, unless the directory had users:
 #   kubectl exec retrograph-0 -- cat /var/lib/retrograph/data/admin.credential
+# Only namespaces with this label can reach health, the ledgers and the metrics. Give it to that of your Prometheus:
+#   kubectl label namespace monitoring retrograph-monitoring=true
 #
 # A pod whose volume is lost waits in `Init`, because the lost member still has its address. The log of its container
 # `join` names that member. Once you have run `retrograph cluster remove` for it, the pod joins as a new member.
@@ -60,6 +62,32 @@ spec:
   selector: {app: retrograph}
   ports:
     - {name: bolt, port: 7687}
+---
+# It has no effect unless the network plugin enforces NetworkPolicy. The kubelet's probes are not subject to it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: retrograph
+spec:
+  podSelector:
+    matchLabels: {app: retrograph}
+  policyTypes: [Ingress]
+  ingress:
+    # Clients log in over TLS, from anywhere. If you enable gRPC, add its port here.
+    - ports:
+        - {protocol: TCP, port: 7687}
+    - from:
+        - podSelector:
+            matchLabels: {app: retrograph}
+      ports:
+        - {protocol: TCP, port: 7690}
+    # These need no login, and show names of graphs, tenants and analysts. No Service publishes them.
+    - from:
+        - namespaceSelector:
+            matchLabels: {retrograph-monitoring: "true"}
+      ports:
+        - {protocol: TCP, port: 7474}
+        - {protocol: TCP, port: 7475}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
