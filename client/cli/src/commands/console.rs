@@ -155,10 +155,26 @@ fn open(server: &str, data: Option<&Path>, arguments: &ConsoleArguments) -> Resu
     let mut results = terminal::results();
     let printed = writeln!(results, "{address}").and_then(|()| results.flush());
     printed.map_err(|error| Failure::new(format!("cannot print the address: {error}")))?;
-    if !arguments.no_browser && !start_browser(&address) {
-        terminal::remark("no browser was found; open the address above");
+    if !arguments.no_browser && !redirection(&address).is_ok_and(|page| start_browser(&page)) {
+        terminal::remark("no browser could be started; open the address above");
     }
     Ok(())
+}
+
+/// Writes a page that leads to an address, and that only this user can read. Other users of the machine see the arguments of
+/// a browser, so the login code must not be among them. The page stays, because the browser may read it after this command has ended.
+fn redirection(address: &str) -> std::io::Result<PathBuf> {
+    let mut page = tempfile::Builder::new()
+        .prefix("retrograph-console-")
+        .suffix(".html")
+        .tempfile()?;
+    let address = address.replace('&', "&amp;").replace('"', "&quot;");
+    writeln!(
+        page,
+        "<!doctype html>\n<meta charset=\"utf-8\">\n<meta http-equiv=\"refresh\" content=\"0;url={address}\">\n\
+         <title>Retrograph</title>\n<a href=\"{address}\">Open the console</a>"
+    )?;
+    Ok(page.keep()?.1)
 }
 
 /// All but the characters of Base64 for URLs, of which a code consists.
@@ -207,8 +223,8 @@ fn login_code(
     body["code"].as_str().map(str::to_owned).ok_or_else(refusal)
 }
 
-/// Starts the program in `$BROWSER`, or else the desktop's browser. No shell reads the address.
-fn start_browser(address: &str) -> bool {
+/// Starts the program in `$BROWSER`, or else the desktop's browser. No shell reads the path.
+fn start_browser(page: &Path) -> bool {
     let usual = if cfg!(target_os = "macos") {
         "open"
     } else {
@@ -217,7 +233,7 @@ fn start_browser(address: &str) -> bool {
     let program = std::env::var_os("BROWSER").filter(|program| !program.is_empty());
     let mut command = Command::new(program.unwrap_or_else(|| usual.into()));
     command
-        .arg(address)
+        .arg(page)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null());
