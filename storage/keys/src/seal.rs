@@ -33,6 +33,8 @@ const PASSPHRASE_COST: (u8, u32, u32) = (14, 8, 5);
 const MACHINE_KEY_COST: (u8, u32, u32) = (10, 8, 1);
 /// The most memory a file may ask scrypt to take: 128 bytes times this.
 const BLOCKS_MAX: u64 = 1 << 23;
+/// The most iterations that a file may ask of PBKDF2, which OpenSSL uses by default.
+const ITERATIONS_MAX: u32 = 10_000_000;
 
 /// The random bytes of a machine key.
 const MACHINE_KEY_BYTES: usize = 32;
@@ -55,6 +57,34 @@ impl Passphrase {
     pub fn new(passphrase: String) -> Option<Self> {
         let passphrase = Zeroizing::new(passphrase);
         (!passphrase.is_empty()).then_some(Passphrase(passphrase))
+    }
+
+    fn secret(&self) -> Secret {
+        Secret {
+            bytes: self.0.clone(),
+            cost: PASSPHRASE_COST,
+            otherwise: LockReason::WrongPassphrase,
+        }
+    }
+
+    /// Encrypts a private key of any kind. Both forms are PKCS#8 in PEM.
+    ///
+    /// # Errors
+    /// The text is no private key.
+    pub fn encrypt_key(&self, pem: &str) -> Result<String, KeyError> {
+        let encrypt = || self.secret().encrypt(&SecretDocument::from_pem(pem)?.1);
+        encrypt().map_err(|error| KeyError::Making(error.to_string()))
+    }
+
+    /// Reverses [`Self::encrypt_key`], or OpenSSL's encryption of a key.
+    ///
+    /// # Errors
+    /// The passphrase is another, or the text is no encrypted key.
+    pub fn decrypt_key(&self, pem: &str) -> Result<Zeroizing<String>, LockReason> {
+        let plain = self.secret().decrypt(pem)?;
+        plain
+            .to_pem("PRIVATE KEY", LineEnding::LF)
+            .map_err(|_| LockReason::Damaged)
     }
 }
 
@@ -105,11 +135,7 @@ impl Seal {
     /// The secret, unless it cannot be had.
     pub(crate) fn secret(&self) -> Result<Secret, LockReason> {
         match self {
-            Seal::Passphrase(passphrase) => Ok(Secret {
-                bytes: passphrase.0.clone(),
-                cost: PASSPHRASE_COST,
-                otherwise: LockReason::WrongPassphrase,
-            }),
+            Seal::Passphrase(passphrase) => Ok(passphrase.secret()),
             Seal::MachineKey(path) => Ok(Secret {
                 bytes: read_machine_key(path)?,
                 cost: MACHINE_KEY_COST,
@@ -191,7 +217,10 @@ impl Secret {
         };
         let plain = pair.to_pkcs8_der();
         pair.secret_key.zeroize();
-        let plain = plain?;
+        self.encrypt(&plain?)
+    }
+
+    fn encrypt(&self, plain: &SecretDocument) -> Result<String, Box<dyn std::error::Error>> {
         let (log_n, r, p) = self.cost;
         let cost = scrypt::Params::new(log_n, r, p)?;
         let (salt, iv) = (random::<16>()?, random::<16>()?);
@@ -202,8 +231,7 @@ impl Secret {
         Ok(sealed.to_pem(LABEL, LineEnding::LF)?.to_string())
     }
 
-    /// The secret part of `public` from its PEM form.
-    pub(crate) fn open(&self, pem: &str, public: &PublicKey) -> Result<SigningKey, LockReason> {
+    fn decrypt(&self, pem: &str) -> Result<SecretDocument, LockReason> {
         let damaged = |_| LockReason::Damaged;
         let (label, document) = SecretDocument::from_pem(pem).map_err(damaged)?;
         let sealed = EncryptedPrivateKeyInfoRef::try_from(document.as_bytes())
@@ -211,9 +239,14 @@ impl Secret {
         if label != LABEL || !is_affordable(&sealed) {
             return Err(LockReason::Damaged);
         }
-        let plain = sealed
+        sealed
             .decrypt(self.bytes.as_bytes())
-            .map_err(|_| self.otherwise.clone())?;
+            .map_err(|_| self.otherwise.clone())
+    }
+
+    /// The secret part of `public` from its PEM form.
+    pub(crate) fn open(&self, pem: &str, public: &PublicKey) -> Result<SigningKey, LockReason> {
+        let plain = self.decrypt(pem)?;
         let mut pair =
             KeypairBytes::from_pkcs8_der(plain.as_bytes()).map_err(|_| self.otherwise.clone())?;
         let key = SigningKey::from_bytes(&pair.secret_key);
@@ -232,6 +265,9 @@ fn is_affordable(sealed: &EncryptedPrivateKeyInfoRef<'_>) -> bool {
         .encryption_algorithm
         .pbes2()
         .map(|params| &params.kdf);
+    if let Some(cost) = kdf.and_then(|kdf| kdf.pbkdf2()) {
+        return cost.iteration_count <= ITERATIONS_MAX;
+    }
     kdf.and_then(|kdf| kdf.scrypt()).is_some_and(|cost| {
         let blocks = cost.cost_parameter.checked_mul(cost.block_size.into());
         cost.cost_parameter.is_power_of_two()

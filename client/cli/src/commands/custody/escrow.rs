@@ -14,7 +14,7 @@ use retrograph_graph::value::Value;
 use retrograph_verify::{Committed, check_commit};
 use zeroize::Zeroizing;
 
-use super::files::{NewFile, OpenArguments, open_envelope, private_key, public_key, two};
+use super::files::{NewFile, OpenArguments, OwnKeyArguments, open_envelope, public_key, two};
 use super::{Locate, StepArguments, System, list};
 use crate::evidence::{read, read_text, worthless};
 use crate::failure::Failure;
@@ -27,10 +27,13 @@ use crate::{evidence, terminal};
 #[derive(Debug, Subcommand)]
 pub enum EscrowAction {
     /// Make a key pair for a custodian or a requester, without a server
-    #[command(after_help = "Example: retrograph escrow keygen ana.key")]
+    #[command(after_help = "Example: retrograph escrow keygen ana.key --passphrase-file phrase")]
     Keygen {
         /// The file of the private key. The public key is written beside it, with the extension .pub
         key: PathBuf,
+        /// Encrypt the private key with the passphrase in this file
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: Option<PathBuf>,
     },
     /// Become a custodian. Only the public key is sent
     #[command(after_help = "Example: retrograph escrow enrol ana.pub --credential ana.credential")]
@@ -80,9 +83,8 @@ pub enum EscrowAction {
     Unlock {
         /// The id of the request
         request: String,
-        /// Your private key, which stays on this machine
-        #[arg(long, value_name = "FILE")]
-        key: PathBuf,
+        #[command(flatten)]
+        key: OwnKeyArguments,
         /// The requester's public key, from the requester. The request is refused if it names another
         #[arg(long = "for", value_name = "FILE")]
         recipient: Option<PathBuf>,
@@ -96,9 +98,8 @@ pub enum EscrowAction {
     Release {
         /// The id of the request
         request: String,
-        /// Your private key, which stays on this machine
-        #[arg(long, value_name = "FILE")]
-        key: PathBuf,
+        #[command(flatten)]
+        key: OwnKeyArguments,
         /// The file to write, which must not exist
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
@@ -173,7 +174,10 @@ pub fn run(locate: Locate<'_>, action: &EscrowAction) -> Result<(), Failure> {
     let listed =
         |text, listing: &ListingArguments| list(&place(locate, listing)?, text, listing.output);
     match action {
-        EscrowAction::Keygen { key } => keygen(key),
+        EscrowAction::Keygen {
+            key,
+            passphrase_file,
+        } => keygen(key, passphrase_file.as_deref()),
         EscrowAction::Custodians(listing) => {
             listed("CALL escrow.custodians() YIELD name, fingerprint", listing)
         }
@@ -218,7 +222,7 @@ pub fn run(locate: Locate<'_>, action: &EscrowAction) -> Result<(), Failure> {
             key,
             to,
             step,
-        } => release(locate, request, [key, to], step),
+        } => release(locate, request, (key, to), step),
         EscrowAction::Open { envelope, to } => {
             NewFile::create(to)?.write(&open_envelope(envelope)?)
         }
@@ -238,10 +242,21 @@ pub fn run(locate: Locate<'_>, action: &EscrowAction) -> Result<(), Failure> {
     }
 }
 
-fn keygen(path: &Path) -> Result<(), Failure> {
+fn keygen(path: &Path, passphrase_file: Option<&Path>) -> Result<(), Failure> {
     let (key, public_path) = (PrivateKey::generate(), path.with_extension("pub"));
+    let text = match passphrase_file
+        .map(retrograph_daemon::read_passphrase)
+        .transpose()?
+    {
+        Some(passphrase) => Zeroizing::new(
+            passphrase
+                .encrypt_key(&key.to_pem())
+                .map_err(|error| Failure::new(error.to_string()))?,
+        ),
+        None => key.to_pem(),
+    };
     let (private, public) = (NewFile::create(path)?, NewFile::create(&public_path)?);
-    private.write(key.to_pem().as_bytes())?;
+    private.write(text.as_bytes())?;
     public.write(key.public().to_pem().as_bytes())?;
     terminal::remark(&format!(
         "{} is the private key, which stays with you; {} is the public key, with the fingerprint {}",
@@ -342,10 +357,10 @@ fn deposit(locate: Locate<'_>, arguments: &DepositArguments) -> Result<(), Failu
 fn unlock(
     locate: Locate<'_>,
     request: &str,
-    (key, expected): (&Path, Option<&Path>),
+    (key, expected): (&OwnKeyArguments, Option<&Path>),
     step: &StepArguments,
 ) -> Result<(), Failure> {
-    let (key, expected) = (private_key(key)?, expected.map(public_key).transpose()?);
+    let (key, expected) = (key.read()?, expected.map(public_key).transpose()?);
     let mut system = connect(locate, &step.listing)?;
     let own = system.call(
         "CALL escrow.share($request)",
@@ -388,10 +403,10 @@ fn unlock(
 fn release(
     locate: Locate<'_>,
     request: &str,
-    [key, to]: [&Path; 2],
+    (key, to): (&OwnKeyArguments, &Path),
     step: &StepArguments,
 ) -> Result<(), Failure> {
-    let (key, file) = (private_key(key)?, NewFile::create(to)?);
+    let (key, file) = (key.read()?, NewFile::create(to)?);
     let parameters = [
         ("request", request.into()),
         ("key", Value::string(key.public().to_pem())),

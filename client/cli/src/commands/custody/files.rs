@@ -6,6 +6,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use retrograph_daemon::read_passphrase;
 use retrograph_escrow::{Envelope, EscrowError, PrivateKey, PublicKey};
 use zeroize::Zeroizing;
 
@@ -20,6 +21,26 @@ pub struct OpenArguments {
     /// The private key of a custodian. Give it twice
     #[arg(long = "key", value_name = "FILE", required = true)]
     pub keys: Vec<PathBuf>,
+    /// The file with the passphrase of an encrypted key. Give one for each such key, in any order
+    #[arg(long = "passphrase-file", value_name = "FILE")]
+    pub passphrase_files: Vec<PathBuf>,
+}
+
+/// The private key of the user who runs a command.
+#[derive(Debug, Args)]
+pub struct OwnKeyArguments {
+    /// Your private key, which stays on this machine
+    #[arg(long, value_name = "FILE")]
+    key: PathBuf,
+    /// The file with its passphrase, if the key is encrypted
+    #[arg(long, value_name = "FILE")]
+    passphrase_file: Option<PathBuf>,
+}
+
+impl OwnKeyArguments {
+    pub fn read(&self) -> Result<PrivateKey, Failure> {
+        private_key(&self.key, self.passphrase_file.as_slice())
+    }
 }
 
 fn unusable(path: &Path) -> impl Fn(EscrowError) -> Failure {
@@ -30,8 +51,24 @@ pub fn public_key(path: &Path) -> Result<PublicKey, Failure> {
     PublicKey::from_pem(&read_text(path)?).map_err(unusable(path))
 }
 
-pub fn private_key(path: &Path) -> Result<PrivateKey, Failure> {
-    PrivateKey::from_pem(&Zeroizing::new(read_text(path)?)).map_err(unusable(path))
+/// The private key in a file. An encrypted one is opened by the passphrase in one of some other files.
+fn private_key(path: &Path, passphrase_files: &[PathBuf]) -> Result<PrivateKey, Failure> {
+    let text = Zeroizing::new(read_text(path)?);
+    if !text.contains("BEGIN ENCRYPTED PRIVATE KEY") {
+        return PrivateKey::from_pem(&text).map_err(unusable(path));
+    }
+    let lines = Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.is_empty()));
+    let mut problem = "it is encrypted; add --passphrase-file".to_owned();
+    for file in passphrase_files {
+        match read_passphrase(file)?.decrypt_key(&lines.join("\n")) {
+            Ok(plain) => return PrivateKey::from_pem(&plain).map_err(unusable(path)),
+            Err(reason) => problem = reason.to_string(),
+        }
+    }
+    Err(Failure::new(format!(
+        "cannot use {}: {problem}",
+        path.display()
+    )))
 }
 
 /// The two values of a flag that has to be given twice.
@@ -49,7 +86,7 @@ pub fn two<'v, T>(values: &'v [T], flag: &str) -> Result<&'v [T; 2], Failure> {
 pub fn open_envelope(arguments: &OpenArguments) -> Result<Zeroizing<Vec<u8>>, Failure> {
     let [first, second] = two(&arguments.keys, "--key")?
         .each_ref()
-        .map(|path| private_key(path));
+        .map(|path| private_key(path, &arguments.passphrase_files));
     let path = &arguments.envelope;
     let envelope = Envelope::decode(&read(path)?).map_err(unusable(path))?;
     envelope.open([&first?, &second?]).map_err(unusable(path))
