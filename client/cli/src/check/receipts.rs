@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use retrograph_adapters::report::Verdict;
+use retrograph_cypher::ast::StatementBody;
 use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::CommitInfo;
 use retrograph_server::Scope;
@@ -24,6 +25,9 @@ pub(super) struct SavedReceipt {
     key: Option<PathBuf>,
     /// The query whose receipt `--record` writes.
     query: Option<String>,
+    /// Whether later commits of the case are meant to change the answer.
+    #[serde(default)]
+    outdated: bool,
 }
 
 impl SavedReceipt {
@@ -64,25 +68,45 @@ impl SavedReceipt {
                 "the receipt is of another query; `check --record` writes it again".to_owned(),
             ));
         }
-        let replay = sandbox
-            .database()
-            .replay(sandbox.graph(), &checked.statement, &opening, None);
-        Ok(
-            match replay.map_err(|error| Failure::new(chain(&error)))?.verdict {
-                retrograph_server::Verdict::Identical => Verdict::Passed(format!(
-                    "identical at version {}",
-                    checked.statement.version
-                )),
-                retrograph_server::Verdict::Differs => Verdict::Failed(format!(
-                    "version {} gives other rows than the receipt states",
-                    checked.statement.version
-                )),
-                retrograph_server::Verdict::NotReplayable => {
-                    Verdict::Failed("its query does not repeat".to_owned())
-                }
-            },
-        )
+        let (graph, version) = (sandbox.graph(), checked.statement.version);
+        let is_compared =
+            !self.outdated && version < graph.latest().0 && !names_moment(&opening.text);
+        let replay = sandbox.database().replay(
+            graph,
+            &checked.statement,
+            &opening,
+            is_compared.then(|| graph.latest()),
+        );
+        let replay = replay.map_err(|error| Failure::new(chain(&error)))?;
+        let added = replay.differences.iter().filter(|row| row.is_added).count();
+        Ok(match replay.verdict {
+            retrograph_server::Verdict::Identical if !replay.differences.is_empty() => {
+                Verdict::Failed(format!(
+                    "the answer has changed since version {version} (rows removed: {}, added: {added}); if that is meant, run \
+                 `check --record`, or set `outdated = true`",
+                    replay.differences.len() - added
+                ))
+            }
+            retrograph_server::Verdict::Identical if is_compared => {
+                Verdict::Passed(format!("identical at version {version}, and now"))
+            }
+            retrograph_server::Verdict::Identical => {
+                Verdict::Passed(format!("identical at version {version}"))
+            }
+            retrograph_server::Verdict::Differs => Verdict::Failed(format!(
+                "version {version} gives other rows than the receipt states"
+            )),
+            retrograph_server::Verdict::NotReplayable => {
+                Verdict::Failed("its query does not repeat".to_owned())
+            }
+        })
     }
+}
+
+/// Whether a query begins with the moment or the range that it reads, so that later commits do not concern it.
+fn names_moment(text: &str) -> bool {
+    let body = retrograph_cypher::parse(text).map(|statement| statement.body);
+    matches!(body, Ok(StatementBody::Query(query)) if query.time.is_some())
 }
 
 fn record(sandbox: &Sandbox, query: &str, file: &Path, key: &Path) -> Result<(), Failure> {
