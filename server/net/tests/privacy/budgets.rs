@@ -122,7 +122,9 @@ fn alerts_are_raised_and_an_approved_appeal_is_used_once() {
     for level in [50, 80, 100] {
         assert_tells(
             &scrape(fixture.http[0]),
-            &format!("retrograph_privacy_budget_alerts_total{{level=\"{level}\"}} 1"),
+            &format!(
+                "retrograph_privacy_budget_alerts_total{{graph=\"g\",scope=\"analyst\",holder=\"ana\",level=\"{level}\"}} 1"
+            ),
         );
     }
     let id = ana.text("CALL privacy.appeal('g', 0.75, 'case 12')");

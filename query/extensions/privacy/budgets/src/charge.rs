@@ -3,7 +3,6 @@
 //! Every charge writes the dataset's node. So two charges conflict and are ordered, whichever member commits them.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::ErrorCode;
@@ -17,7 +16,8 @@ use tracing::warn;
 use crate::account::Account;
 use crate::budget::Budget;
 use crate::dataset::{Dataset, is_frozen};
-use crate::{ALERT_LEVELS, Budgets, appeals, stored};
+use crate::metrics::Charged;
+use crate::{Budgets, appeals, stored};
 
 /// A query that is to be paid for.
 pub(crate) struct Charge<'c> {
@@ -29,13 +29,6 @@ pub(crate) struct Charge<'c> {
     pub(crate) id: &'c str,
     /// The hash under which its answer is stored.
     pub(crate) key: &'c str,
-}
-
-/// An account that has reached alert levels.
-struct Alert {
-    budget: Budget,
-    before: u64,
-    after: u64,
 }
 
 pub(crate) fn denied(message: String) -> QueryError {
@@ -77,7 +70,7 @@ impl Charge<'_> {
     /// Records the spend durably, or refuses the query and changes nothing.
     pub(crate) fn commit(&self, call: &Call<'_, '_>) -> Result<(), QueryError> {
         let activity = format!("spend privacy budget on graph `{}`", self.dataset.name);
-        let (alerts, _) = call.directory.change_records(&call.actor(), &activity, |records| {
+        let (charged, _) = call.directory.change_records(&call.actor(), &activity, |records| {
             if is_frozen(&self.dataset.record(records)?, call.directory) {
                 return Err(denied(format!(
                     "the privacy budgets of graph `{}` are frozen, because the database was restored and spends may be missing; \
@@ -89,7 +82,7 @@ impl Charge<'_> {
             let accounts = self.solvent_accounts(records, now)?;
             self.record(records, accounts, now)
         })?;
-        alerts.iter().for_each(|alert| self.raise(alert));
+        charged.iter().for_each(|charged| self.report(charged));
         Ok(())
     }
 
@@ -135,22 +128,24 @@ impl Charge<'_> {
         records: &Records<'_>,
         accounts: Vec<Account>,
         now: SystemTime,
-    ) -> Result<Vec<Alert>, QueryError> {
-        let alert = |account: Account| Alert {
-            before: account.level(account.spent),
-            after: account.level(account.spent_after(self.cost(), &*self.budgets.accountant)),
-            budget: account.budget,
+    ) -> Result<Vec<Charged>, QueryError> {
+        let charged = |account: Account| {
+            let spent = account.spent_after(self.cost(), &*self.budgets.accountant);
+            let share = |spent: u64, limit: u64| spent as f64 / limit.max(1) as f64;
+            Charged {
+                before: account.level(account.spent),
+                after: account.level(spent),
+                ratio: share(spent.epsilon, account.limit.epsilon)
+                    .max(share(spent.delta, account.limit.delta)),
+                renews: account.renews,
+                budget: account.budget,
+            }
         };
-        let alerts = Vec::from_iter(
-            accounts
-                .into_iter()
-                .map(alert)
-                .filter(|alert| alert.after > alert.before),
-        );
-        let exhausts = alerts
+        let charged = Vec::from_iter(accounts.into_iter().map(charged));
+        let exhausts = charged
             .iter()
-            .filter(|alert| alert.after == 100)
-            .map(|alert| Value::from(alert.budget.scope.name()));
+            .filter(|it| it.before < 100 && it.after == 100)
+            .map(|it| Value::from(it.budget.scope.name()));
         let spend = Value::map([
             self.dataset.parameter(),
             ("id", self.id.into()),
@@ -166,28 +161,20 @@ impl Charge<'_> {
         ]);
         let text = "MATCH (d:PrivacyDataset {id: $dataset}) SET d.spends = d.spends + 1 CREATE (s:PrivacySpend) SET s = $spend";
         records.run(text, [self.dataset.parameter(), ("spend", spend)])?;
-        Ok(alerts)
+        Ok(charged)
     }
 
-    fn raise(
-        &self,
-        Alert {
-            budget,
-            before,
-            after,
-        }: &Alert,
-    ) {
-        let levels = ALERT_LEVELS.into_iter().zip(&self.budgets.alerts);
-        for (_, count) in levels.filter(|(level, _)| before < level && level <= after) {
-            count.fetch_add(1, Ordering::Relaxed);
+    fn report(&self, charged: &Charged) {
+        self.budgets.metrics.count(&self.dataset.name, charged);
+        if charged.after > charged.before {
+            warn!(
+                graph = self.dataset.name,
+                scope = charged.budget.scope.name(),
+                name = &*charged.budget.name,
+                percent = charged.after,
+                "a privacy budget has reached an alert level"
+            );
         }
-        warn!(
-            graph = self.dataset.name,
-            scope = budget.scope.name(),
-            name = &*budget.name,
-            percent = after,
-            "a privacy budget has reached an alert level"
-        );
     }
 }
 

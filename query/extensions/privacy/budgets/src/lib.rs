@@ -20,14 +20,14 @@ mod budget;
 mod charge;
 mod dataset;
 mod listing;
+mod metrics;
 mod query;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_extension::Outdated;
-use retrograph_extension::{Exposition, Extension, Kind, Registry};
+use retrograph_extension::{Extension, Registry};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
 use retrograph_identity::Record;
@@ -41,26 +41,7 @@ const ALERT_LEVELS: [u64; 3] = [50, 80, 100];
 /// The privacy budgets of a server.
 struct Budgets {
     accountant: Box<dyn Accountant>,
-    /// How often an account has reached each level.
-    alerts: [AtomicU64; 3],
-}
-
-impl Budgets {
-    fn write_metrics(&self, out: &mut Exposition) {
-        let help = "How often a privacy budget has reached this share, in per cent.";
-        let mut family = out.family(
-            "retrograph_privacy_budget_alerts_total",
-            Kind::Counter,
-            help,
-        );
-        for (level, count) in ALERT_LEVELS.iter().zip(&self.alerts) {
-            family.sample(
-                "",
-                &[("level", &level.to_string())],
-                count.load(Ordering::Relaxed) as f64,
-            );
-        }
-    }
+    metrics: metrics::Metrics,
 }
 
 /// Private queries and the procedures `privacy.*`.
@@ -80,7 +61,7 @@ impl Extension for Feature {
         });
         let budgets = Arc::new(Budgets {
             accountant: Box::new(BasicComposition),
-            alerts: Default::default(),
+            metrics: metrics::Metrics::default(),
         });
         registry.procedures_for_users([
             budget::entry(),
@@ -96,7 +77,7 @@ impl Extension for Feature {
                 .engine()
                 .register_rewriter(Arc::new(PrivateRewriter));
         }
-        registry.metrics(move |_, out| budgets.write_metrics(out));
+        registry.metrics(move |_, out| budgets.metrics.write(out));
         Ok(())
     }
 }
