@@ -33,7 +33,7 @@ pub use base::host_info::{
     Caller, DatabaseDescription, HostInfo, Origin, ServedDatabase, ServerDescription, Servers,
     Setting,
 };
-pub use base::needs::{Effect, Needs, Right};
+pub use base::needs::{Duty, Effect, Needs, Right};
 pub use base::output::{Collected, Control, Output, RowSink, Views};
 pub use base::planner_statistics::{Alternative, Answers};
 pub use base::private::{PRIVATE_QUERY, Spend, SpendSlot};

@@ -8,6 +8,7 @@ use retrograph_errors::chain;
 use retrograph_extension::Host;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::SystemTime;
+use retrograph_identity::FailedLogins;
 use retrograph_identity::reset_password;
 use retrograph_members::{MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Request, Response};
@@ -225,6 +226,9 @@ impl Cluster {
             }
             topic::MOVE_GRAPH => return self.order_move(question).map(|()| String::new()),
             topic::RESET_PASSWORD => return self.reset_password(question),
+            topic::FAILED_LOGINS => {
+                return self.record_failed_logins(question).map(|()| String::new());
+            }
             topic::TRANSFER => {
                 let to = member(question)?;
                 let transferred = self.database.try_transfer_leadership(to);
@@ -239,6 +243,30 @@ impl Cluster {
             }
         };
         done.map(|()| String::new()).map_err(|error| chain(&error))
+    }
+
+    fn record_failed_logins(&self, failures: &str) -> Result<(), String> {
+        let failures: Vec<FailedLogins> =
+            serde_json::from_str(failures).map_err(|error| chain(&error))?;
+        let authenticator = self
+            .listeners
+            .get()
+            .and_then(|listeners| listeners.authenticator.as_ref());
+        let directory = authenticator
+            .ok_or("the member that leads takes no logins")?
+            .directory();
+        directory
+            .record_failures(&failures)
+            .map_err(|error| chain(&error))
+    }
+
+    /// Has the leader record the logins that have failed at this member.
+    ///
+    /// # Errors
+    /// No member leads, or the leader does not record them.
+    pub fn forward_failed_logins(&self, failures: &[FailedLogins]) -> Result<(), String> {
+        let failures = serde_json::to_string(failures).map_err(|error| chain(&error))?;
+        retrograph_extension::MemberLink::ask_leader(self, topic::FAILED_LOGINS, failures).map(drop)
     }
 
     fn host(&self) -> Result<Arc<Host>, String> {

@@ -110,6 +110,8 @@ mod topic {
     pub const WITHDRAW: &str = "withdraw";
     /// The history of a group is to be final up to an instant.
     pub const CLOSE: &str = "close";
+    /// Logins have failed at another member.
+    pub const FAILED_LOGINS: &str = "failed-logins";
     /// A graph is to be copied.
     pub const COPY: &str = "copy";
     /// Under which leadership the member writes a graph.

@@ -13,7 +13,7 @@ use retrograph_graph::rows::meta::ALIAS_FORMAT;
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
 use crate::procedures::{is_true, procedure, text};
-use crate::registry::{self, GraphInfo, RegistryError, doing};
+use crate::registry::{self, GraphInfo, doing};
 
 /// The graph that a name or an alias stands for.
 #[derive(Clone, Debug)]
@@ -68,19 +68,6 @@ impl Database {
         Ok(list.in_service().map(names).collect())
     }
 
-    /// Keeps programs that know no aliases from opening this database.
-    pub(crate) fn require_alias_format(&self) -> Result<(), DatabaseError> {
-        match self
-            .system
-            .graph()
-            .require_format(ALIAS_FORMAT)
-            .map_err(RegistryError::from)?
-        {
-            true => Ok(()),
-            false => Err(DatabaseError::AliasFormatHeld),
-        }
-    }
-
     /// Points an alias to a graph, if `is_wanted` agrees; it is told whether the alias exists. The graph is in service from
     /// then on.
     fn set_alias(
@@ -99,7 +86,7 @@ impl Database {
             self.check_free(name)?;
         }
         let info = self.known_by_own_name(target)?;
-        self.require_alias_format()?;
+        self.require_system_format(ALIAS_FORMAT)?;
         let by = doing(by, format!("point alias `{name}` to graph `{target}`"));
         self.point_alias(name, &info, &by)?;
         drop(opening);

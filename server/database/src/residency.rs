@@ -12,6 +12,7 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
+use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
 use retrograph_raft::{GroupId, MemberId};
 
@@ -156,7 +157,7 @@ impl Database {
             if !has_member {
                 return Err(self.refused(ResidencyError::NoMember(regions.to_vec())));
             }
-            self.require_policy_format()?;
+            self.require_system_format(POLICY_FORMAT)?;
         }
         let place = if regions.is_empty() {
             "any region".to_owned()

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use retrograph_graph::ids::SystemTime;
 use retrograph_server::DatabaseError;
 
+use crate::failures::FailedLogins;
 use crate::failures::FailureLog;
 use crate::permits::{Permit, Permits};
 use crate::throttle::Throttle;
@@ -364,10 +365,21 @@ impl Authenticator {
     /// # Errors
     /// If they cannot be written; they are kept for the next call.
     pub fn record_failures(&self) -> Result<(), DirectoryError> {
+        self.record_failures_by(|records| self.directory.record_failures(records))
+    }
+
+    /// The same for a member that has the leader write them.
+    ///
+    /// # Errors
+    /// `record` fails; they are kept for the next call.
+    pub fn record_failures_by<E>(
+        &self,
+        record: impl FnOnce(&[FailedLogins]) -> Result<(), E>,
+    ) -> Result<(), E> {
         let Some(taken) = self.failures.take(Instant::now()) else {
             return Ok(());
         };
-        let recorded = self.directory.record(&taken.records);
+        let recorded = record(&taken.records);
         if recorded.is_err() {
             self.failures.give_back(taken);
         }

@@ -6,7 +6,7 @@ use retrograph_engine::Refusal;
 use retrograph_graph::ids::SystemTime;
 use retrograph_policy::Standing;
 
-use crate::{Action, EVERY_GRAPH, Grant, Principal};
+use crate::{Action, DEFAULT_TENANT, EVERY_GRAPH, Grant, Principal};
 
 /// The graph that describes the others.
 const SYSTEM: &str = "system";
@@ -114,6 +114,10 @@ pub fn decide(
     let is_allowed = match resource.graph {
         SYSTEM => principal.is_operator,
         EVERY_GRAPH if action == Action::Admin => principal.is_operator,
+        // An access file has the rules of all tenants.
+        _ if action == Action::Plan && *principal.tenant != *DEFAULT_TENANT => {
+            principal.is_operator
+        }
         _ => standing(principal, action, resource) == Standing::Granted,
     };
     if is_allowed {

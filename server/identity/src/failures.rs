@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use retrograph_graph::ids::SystemTime;
+use serde::{Deserialize, Serialize};
 
 /// Users and networks that are counted by themselves; beyond, they are counted together.
 const KINDS_MAX: usize = 1_000;
@@ -33,16 +34,17 @@ const V4_BITS: u32 = 24;
 const V6_BITS: u32 = 48;
 
 /// Attempts to log in that failed, as recorded.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FailedLogins {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedLogins {
     pub(crate) user: Arc<str>,
     /// The address if there was one only, else the network.
     pub(crate) peer: String,
     /// From how many addresses, as far as they were told apart.
     pub(crate) addresses: i64,
     pub(crate) count: i64,
-    pub(crate) first: SystemTime,
-    pub(crate) last: SystemTime,
+    /// In microseconds since 1970.
+    pub(crate) first: i64,
+    pub(crate) last: i64,
 }
 
 /// From where, as far as it is told apart.
@@ -115,8 +117,8 @@ impl Counted {
             peer,
             addresses: i64::try_from(self.addresses.len()).unwrap_or(i64::MAX),
             count: self.count,
-            first: self.first,
-            last: self.last,
+            first: self.first.0,
+            last: self.last.0,
         }
     }
 }
@@ -257,8 +259,8 @@ mod tests {
                     it.peer,
                     it.addresses,
                     it.count,
-                    it.first.0,
-                    it.last.0,
+                    it.first,
+                    it.last,
                 )
             })
             .collect();
@@ -328,7 +330,7 @@ mod tests {
             panic!("one record");
         };
         assert_eq!((record.addresses, record.count), (2, 2));
-        assert_eq!((record.first, record.last), (SystemTime(1), SystemTime(2)));
+        assert_eq!((record.first, record.last), (1, 2));
         assert_eq!(log.0.lock().budget, BUDGET_MAX - 1);
     }
 }

@@ -48,6 +48,7 @@ pub use directory::{
     STALE_USERS, TenantInfo, UserChange, UserChanges, UserInfo, check_attribute, check_name,
     new_policy, privilege_policies, privilege_statement,
 };
+pub use failures::FailedLogins;
 pub use first_start::{
     CREDENTIAL_FILE, FirstStartError, ensure_admin, leave_credential, new_password, read_credential,
 };
@@ -62,7 +63,7 @@ pub use token::{
     Algorithm, IssuerError, IssuerSettings, KeySource, TokenError, read_issuers, web_agent,
     web_agent_through,
 };
-pub use user_authorizer::{PrivateView, UserAuthorizer};
+pub use user_authorizer::{PrivateView, UserAuthorizer, on_standby};
 
 /// The tenant of users and graphs that name none.
 pub const DEFAULT_TENANT: &str = "main";

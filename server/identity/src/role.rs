@@ -3,6 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
+use retrograph_engine::Duty;
+use retrograph_graph::rows::meta::{GUARD_FORMAT, POLICY_FORMAT};
+
 /// What can be done with a graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
@@ -20,11 +23,30 @@ pub enum Action {
     Audit,
     /// Run private queries, which reveal only protected aggregates.
     Private,
+    /// Erase personal data.
+    Erase,
+    /// Place legal holds, and ask for their release.
+    Hold,
+    /// Set privacy budgets.
+    Budget,
+    /// On every graph: read the rules of all tenants, and plan their changes.
+    Plan,
+}
+
+impl From<Duty> for Action {
+    fn from(duty: Duty) -> Self {
+        match duty {
+            Duty::Erase => Self::Erase,
+            Duty::Hold => Self::Hold,
+            Duty::Budget => Self::Budget,
+            Duty::Plan => Self::Plan,
+        }
+    }
 }
 
 impl Action {
     /// All there are.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 11] = [
         Self::Read,
         Self::ReadPast,
         Self::Write,
@@ -32,6 +54,10 @@ impl Action {
         Self::Admin,
         Self::Audit,
         Self::Private,
+        Self::Erase,
+        Self::Hold,
+        Self::Budget,
+        Self::Plan,
     ];
 
     /// Its name in grants.
@@ -45,6 +71,10 @@ impl Action {
             Self::Admin => "admin",
             Self::Audit => "audit",
             Self::Private => "private",
+            Self::Erase => Duty::Erase.action(),
+            Self::Hold => Duty::Hold.action(),
+            Self::Budget => Duty::Budget.action(),
+            Self::Plan => Duty::Plan.action(),
         }
     }
 
@@ -57,7 +87,7 @@ impl Action {
 
 /// A set of actions.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub struct Actions(u8);
+pub struct Actions(u16);
 
 impl Actions {
     /// Every action.
@@ -97,6 +127,17 @@ impl Actions {
     #[must_use]
     pub const fn is_empty(self) -> bool {
         self.0 == 0
+    }
+
+    /// The storage format that keeps out the releases which could not read a grant of these actions.
+    #[must_use]
+    pub fn format(self) -> Option<u32> {
+        let format = |action| match action {
+            Action::Private => Some(POLICY_FORMAT),
+            Action::Erase | Action::Hold | Action::Budget | Action::Plan => Some(GUARD_FORMAT),
+            _ => None,
+        };
+        self.iter().filter_map(format).max()
     }
 
     /// Its actions in order.

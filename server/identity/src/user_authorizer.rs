@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use retrograph_cypher::ast::{SchemaCommand, StatementBody};
 use retrograph_engine::plan::Access as Touches;
 use retrograph_engine::{
-    Authorizer, PRIVATE_QUERY, Refusal, RequiredPrivileges, Restriction, Rights, Shape, ViewRequest,
+    Authorizer, Duty, PRIVATE_QUERY, Refusal, RequiredPrivileges, Restriction, Right, Rights,
+    Shape, ViewRequest,
 };
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_server::Use;
@@ -28,6 +29,25 @@ fn is_show(text: &str) -> bool {
     matches!(statement, Ok(StatementBody::Schema(SchemaCommand::Show(_))))
 }
 
+/// The refusal of a graph on standby to somebody who is no administrator.
+#[must_use]
+pub fn on_standby(graph: &str) -> Refusal {
+    Refusal::Forbidden(format!(
+        "graph `{graph}` is on standby for a release, and only administrators may name it, apart from auditors who list its \
+         receipts; SHOW ALIASES FOR DATABASES lists the names in service"
+    ))
+}
+
+/// The actions that are of use without `read`.
+const WITHOUT_READING: [Action; 6] = [
+    Action::Private,
+    Action::Audit,
+    Action::Erase,
+    Action::Hold,
+    Action::Budget,
+    Action::Plan,
+];
+
 /// The procedures that a member runs however long ago it last reached a majority.
 const WITHOUT_MAJORITY: [&str; 4] = [
     "cluster.members",
@@ -44,6 +64,8 @@ pub struct UserAuthorizer {
     /// The group of the graph, if it is known. Policies go by it, because a name may come to stand for another graph.
     group: Option<u64>,
     purpose: Option<Arc<str>>,
+    /// Whether the user has named a graph on standby, which they may only audit.
+    only_audits: bool,
     /// Whether something was allowed by a policy alone. If that policy is dropped, the user must not be left unrestricted.
     has_relied_on_permit: AtomicBool,
 }
@@ -76,6 +98,7 @@ impl UserAuthorizer {
             graph,
             group: None,
             purpose: None,
+            only_audits: false,
             has_relied_on_permit: AtomicBool::new(false),
         }
     }
@@ -91,7 +114,18 @@ impl UserAuthorizer {
         }
     }
 
-    fn on(&self, graph: &str) -> Self {
+    /// The same for a user who may only audit the graph, or not, because it is on standby.
+    #[must_use]
+    pub fn only_auditing(self, only_audits: bool) -> Self {
+        Self {
+            only_audits,
+            ..self
+        }
+    }
+
+    /// Decides for the same user on another graph.
+    #[must_use]
+    pub fn on(&self, graph: &str) -> Self {
         Self::new(
             &self.principal,
             &self.directory,
@@ -323,10 +357,27 @@ impl UserAuthorizer {
 
     /// Whether a user who may not read the graph can run statements on it that need only a login.
     fn takes_logins(&self) -> bool {
-        &*self.graph == SYSTEM || self.is_allowed(Action::Private)
+        &*self.graph == SYSTEM
+            || WITHOUT_READING
+                .into_iter()
+                .any(|action| self.is_allowed(action))
+    }
+
+    /// Whether a user who may not read the graph can make the bare call of a procedure that declares a right. The engine checks
+    /// the right to audit and the duties.
+    fn takes_call(&self, right: Right) -> bool {
+        match right {
+            Right::Login | Right::Audit | Right::Duty(_) => self.takes_logins(),
+            Right::Receipts if &*self.graph == SYSTEM => self.rights().audits,
+            Right::Receipts => self.rights().audits_graph,
+            Right::Read | Right::ReadPast | Right::Write | Right::Admin => false,
+        }
     }
 
     fn decide_text(&self, text: &str) -> Result<(), Refusal> {
+        if self.only_audits && !matches!(Shape::of(text), Shape::Call(_)) && !is_show(text) {
+            return Err(on_standby(&self.graph));
+        }
         let decision = self.decide(&[Action::Read])?;
         let shape = match &decision {
             Decision::Allow => return Ok(()),
@@ -352,6 +403,13 @@ impl UserAuthorizer {
     }
 
     fn decide_plan(&self, required: &RequiredPrivileges<'_>) -> Result<(), Refusal> {
+        let is_audit = matches!(
+            required.bare_right,
+            Some(Right::Login | Right::Receipts | Right::Audit)
+        );
+        if self.only_audits && (!is_audit || required.only_call == Some(PRIVATE_QUERY)) {
+            return Err(on_standby(&self.graph));
+        }
         // The engine allows this call only as a private statement was rewritten to it, which reads nothing else.
         if required.only_call == Some(PRIVATE_QUERY) && required.access == Touches::Read {
             return self.decide(&[Action::Private])?.into_result();
@@ -372,11 +430,14 @@ impl UserAuthorizer {
         let decision = self.decide(&actions)?;
         let is_plain = actions == [Action::Read];
         let changes_password =
-            required.needs_only_login && required.only_call == Some(CHANGE_PASSWORD);
+            required.bare_right.is_some() && required.only_call == Some(CHANGE_PASSWORD);
         match decision {
             Decision::MustChangePassword if is_plain && changes_password => Ok(()),
             Decision::Deny { .. }
-                if is_plain && required.needs_only_login && self.takes_logins() =>
+                if is_plain
+                    && required
+                        .bare_right
+                        .is_some_and(|right| self.takes_call(right)) =>
             {
                 Ok(())
             }
@@ -397,7 +458,7 @@ impl Authorizer for UserAuthorizer {
             .only_call
             .is_some_and(|name| WITHOUT_MAJORITY.contains(&name));
         if &*self.graph == SYSTEM
-            && !(required.needs_only_login || is_for_operators)
+            && !(required.bare_right == Some(Right::Login) || is_for_operators)
             && !self.directory.database().are_users_recent()
         {
             self.directory.has_news()?;
@@ -477,6 +538,29 @@ impl Authorizer for UserAuthorizer {
             audits,
             audits_graph: administers || audits && self.is_allowed(Action::Audit),
         }
+    }
+
+    fn may_read(&self, database: &str) -> bool {
+        self.on(database).is_allowed(Action::Read)
+    }
+
+    fn has_duty(&self, duty: Duty, database: Option<&str>) -> bool {
+        let action = Action::from(duty);
+        let has = |principal: Principal| {
+            principal
+                .grants
+                .iter()
+                .any(|grant| grant.actions.contains(action))
+        };
+        match database {
+            _ if duty == Duty::Plan => self.on(EVERY_GRAPH).is_allowed(action),
+            Some(database) => self.on(database).is_allowed(action),
+            None => self.principal().is_ok_and(has),
+        }
+    }
+
+    fn tenant(&self) -> Option<Arc<str>> {
+        self.principal().ok().map(|principal| principal.tenant)
     }
 
     fn may_audit(&self, database: &str) -> bool {

@@ -1,7 +1,7 @@
 //! Certificates of clients: which are trusted, and whose they are.
 //!
 //! A client may show a certificate, or has to, as the server is set. It is verified against the authorities in a
-//! file, which is looked at with the server's own certificate and used for connections from then on. What a
+//! file, which is looked at with the server's own certificate and applies to open connections too. What a
 //! certificate says once is the name of the user that a client is who shows no other credentials. Certificates that
 //! their authorities have taken back are refused where there are lists of them: each authority in a chain then needs a
 //! list, so that a list that was forgotten lets nobody in rather than everybody.
@@ -22,6 +22,7 @@ use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
+use tokio::sync::watch;
 use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 
@@ -83,6 +84,8 @@ struct Loaded {
 pub(crate) struct Authorities {
     settings: ClientCertificates,
     loaded: Mutex<Loaded>,
+    /// Tells open connections that the files were read again.
+    reloaded: watch::Sender<()>,
 }
 
 impl Authorities {
@@ -93,6 +96,7 @@ impl Authorities {
         Ok(Arc::new(Self {
             settings,
             loaded: Mutex::new(Loaded { verifier, written }),
+            reloaded: watch::Sender::new(()),
         }))
     }
 
@@ -104,7 +108,18 @@ impl Authorities {
         }
         let verifier = self.settings.read()?;
         *self.loaded.lock() = Loaded { verifier, written };
+        self.reloaded.send_replace(());
         Ok(true)
+    }
+
+    /// Ends once the authorities or their lists no longer accept a chain.
+    pub(crate) async fn rejection_of(&self, chain: &[CertificateDer<'_>]) {
+        let mut reloaded = self.reloaded.subscribe();
+        let is_accepted = |(own, rest)| self.verify_client_cert(own, rest, UnixTime::now()).is_ok();
+        while chain.split_first().is_some_and(is_accepted) {
+            // The sender lives for as long as `self`.
+            let _ = reloaded.changed().await;
+        }
     }
 
     fn verifier(&self) -> Arc<dyn ClientCertVerifier> {

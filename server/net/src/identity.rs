@@ -365,10 +365,11 @@ impl Identity {
         };
         let (actions, graph): (&[Action], _) = match right {
             Right::Login => return Ok(()),
-            Right::Read => (&[Action::Read], graph),
+            Right::Read | Right::Receipts => (&[Action::Read], graph),
             Right::ReadPast => (&[Action::Read, Action::ReadPast], graph),
             Right::Write => (&[Action::Read, Action::Write], graph),
             Right::Audit => (&[Action::Audit], EVERY_GRAPH),
+            Right::Duty(duty) => (&[duty.into()], graph),
             Right::Admin => (&[Action::Admin], EVERY_GRAPH),
         };
         let authorizer = UserAuthorizer::new(principal, directory, graph.into());
@@ -398,12 +399,7 @@ impl Identity {
             .is_none_or(|user| user.may_name_graph())
         {
             true => Ok(()),
-            false => Err(Failure::new(
-                ErrorCode::Forbidden,
-                format!(
-                    "graph `{graph}` is on standby for a release, and only administrators may name it; SHOW ALIASES FOR DATABASES lists the names in service"
-                ),
-            )),
+            false => Err(of_refusal(&retrograph_identity::on_standby(graph))),
         }
     }
 

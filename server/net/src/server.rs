@@ -9,7 +9,6 @@ use std::time::Duration;
 use retrograph_admission::{Admission, SlowLog};
 use retrograph_cluster::{Cluster, troubles};
 use retrograph_extension::{Environment, Extension, Host, Members, Serving};
-use retrograph_identity::DirectoryError;
 use retrograph_ingest::Consumed;
 use retrograph_server::Database;
 use tokio::net::{TcpListener, TcpStream};
@@ -562,9 +561,7 @@ impl Server {
         // The connection to the collector lives on the runtime.
         shared.traces.stop();
         runtime.shutdown_timeout(STOP_TIME);
-        if let (Access::Users(authenticator), true) = (&shared.access, shared.database.leads()) {
-            report(authenticator.record_failures());
-        }
+        record_failures(&shared);
         shared.host.stop();
     }
 }
@@ -604,8 +601,15 @@ impl Listener {
             tokio::spawn(async move {
                 let refusal = place.refusal;
                 let served = async move {
+                    let authorities = encryption
+                        .as_ref()
+                        .and_then(|it| it.certificate.authorities());
                     if let Some(socket) = encrypt(socket, encryption).await {
-                        serve(socket, peer, refusal).await;
+                        socket
+                            .serve_while_trusted(authorities, move |socket| {
+                                serve(socket, peer, refusal)
+                            })
+                            .await;
                     }
                 };
                 match refusal {
@@ -646,22 +650,13 @@ async fn encrypt(socket: TcpStream, encryption: Option<Encryption>) -> Option<So
 }
 
 /// Writes down failed logins every few seconds. Does not end.
-async fn record_failed_logins(shared: &Shared) {
-    let Access::Users(authenticator) = &shared.access else {
-        return std::future::pending().await;
-    };
+async fn record_failed_logins(shared: &Arc<Shared>) {
     let mut ticks = tokio::time::interval(RECORD_PERIOD);
     loop {
         ticks.tick().await;
-        if !shared.database.leads() {
-            // They are counted until this member can write them down.
-            continue;
-        }
-        let authenticator = Arc::clone(authenticator);
-        let recorded = tokio::task::spawn_blocking(move || authenticator.record_failures()).await;
-        if let Ok(recorded) = recorded {
-            report(recorded);
-        }
+        let shared = Arc::clone(shared);
+        // A panic has been reported already.
+        let _ = tokio::task::spawn_blocking(move || record_failures(&shared)).await;
     }
 }
 
@@ -690,10 +685,21 @@ async fn tell_readiness(shared: &Arc<Shared>, grpc: Option<&grpc::Service>) {
     }
 }
 
-/// Nobody waits for the record: what cannot be written is kept and tried again.
-fn report(recorded: Result<(), DirectoryError>) {
+/// Records the failed logins since the last call. Those that cannot be recorded yet go on being counted.
+fn record_failures(shared: &Shared) {
+    let Access::Users(authenticator) = &shared.access else {
+        return;
+    };
+    let recorded = match shared.cluster.as_ref().filter(|_| !shared.database.leads()) {
+        Some(cluster) => {
+            authenticator.record_failures_by(|failures| cluster.forward_failed_logins(failures))
+        }
+        None => authenticator
+            .record_failures()
+            .map_err(|error| error.to_string()),
+    };
     if let Err(error) = recorded {
-        error!(%error, "failed logins cannot be recorded");
+        error!(%error, "failed logins cannot be recorded yet");
     }
 }
 

@@ -1,8 +1,9 @@
 //! A connection as the protocols see it: encrypted or not.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Shutdown, SocketAddr};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -10,8 +11,9 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
+use tracing::info;
 
-use crate::client_certificate::Certified;
+use crate::client_certificate::{Authorities, Certified};
 use crate::tcp::Tcp;
 
 /// After how long without anything heard a client is asked whether it is still there, how often it is asked
@@ -56,6 +58,41 @@ impl Socket {
             Self::Tls { socket, .. } => socket.get_ref().0,
         };
         socket.local_address()
+    }
+
+    /// Has a protocol serve the connection. If the client's certificate is revoked meanwhile, the connection is shut down, and the
+    /// protocol cleans up as after a client that has left.
+    pub(crate) async fn serve_while_trusted<S: Future<Output = ()>>(
+        self,
+        authorities: Option<Arc<Authorities>>,
+        serve: impl FnOnce(Self) -> S,
+    ) {
+        let shown = match &self {
+            Self::Tls { socket, .. } => {
+                let (tcp, session) = socket.get_ref();
+                session
+                    .peer_certificates()
+                    .map(|chain| (chain.to_vec(), tcp.handle()))
+            }
+            Self::Plain(_) => None,
+        };
+        let revocation = async {
+            if let (Some(authorities), Some((chain, handle))) = (authorities, shown) {
+                // A connection that could not be shut down is not served.
+                let Ok(handle) = handle else { return };
+                authorities.rejection_of(&chain).await;
+                info!(
+                    "a connection is closed, because its client certificate is no longer accepted"
+                );
+                // It fails only if the connection has ended already.
+                let _ = handle.shutdown(Shutdown::Both);
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = serve(self) => {}
+            () = revocation => {}
+        }
     }
 }
 

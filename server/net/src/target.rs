@@ -12,7 +12,7 @@ use retrograph_bolt::Failure;
 use retrograph_cluster::{Cluster, Located, REMOVED, Tag, Writer};
 use retrograph_cluster::{USUAL, bookmark};
 use retrograph_engine::{
-    AsOf, CatchUp, Consistency, Listener, Listeners, Origin, QueryError, RunOptions,
+    AsOf, CatchUp, Consistency, Listener, Listeners, Origin, QueryError, Right, RunOptions,
 };
 use retrograph_errors::ErrorCode;
 use retrograph_graph::commit::token_of;
@@ -105,6 +105,8 @@ pub struct Target {
     is_name_current: bool,
     as_of: Option<AsOf>,
     is_system: bool,
+    /// Whether the client has named a graph on standby that it may only audit.
+    only_audits: bool,
     cluster: Option<Arc<Cluster>>,
     turns: Arc<AdmissionController>,
 }
@@ -262,6 +264,14 @@ impl Target {
         format!("`{}` has just become the name of another graph", self.name)
     }
 
+    /// Refuses somebody who lacks a right on it, for a method that does not run a statement.
+    pub(crate) fn require(&self, right: Right, identity: &Identity) -> Result<(), Failure> {
+        if self.only_audits && right != Right::Login {
+            identity.may_name(&self.graph_name)?;
+        }
+        identity.require(right, &self.graph_name)
+    }
+
     /// What a transaction on it is run with.
     pub fn options(&self, terms: Terms, caller: &Caller) -> Result<RunOptions, Failure> {
         let impersonated = terms.impersonated.as_deref();
@@ -336,7 +346,10 @@ impl Target {
             }
         }
         let authorizer = identity.authorizer(&self.graph_name);
-        let authorizer = authorizer.map(|it| it.for_statements(self.group, terms.purpose.clone()));
+        let authorizer = authorizer.map(|it| {
+            it.for_statements(self.group, terms.purpose.clone())
+                .only_auditing(self.only_audits)
+        });
         let client = self.turns.client(identity, &self.name);
         Ok(RunOptions {
             as_of,
@@ -498,13 +511,16 @@ impl Targets {
                 .count_refusal(identity, &graph_name, failure)
         })?;
         // A client that came by an alias goes on, even if the alias has been switched since.
-        if *graph_name == *given {
-            identity.may_name(&graph_name)?;
-        }
+        let only_audits = match (*graph_name == *given).then(|| identity.may_name(&graph_name)) {
+            Some(Err(_)) if identity.may_audit(&graph_name) => true,
+            Some(Err(refusal)) => return Err(refusal),
+            Some(Ok(())) | None => false,
+        };
         let graph = database.graph(&graph_name);
         let found = match graph {
             Ok(graph) => Found::Here(Target {
                 is_system: &*graph_name == SYSTEM,
+                only_audits,
                 group: database.group_number(&graph),
                 is_name_current,
                 graph_name,

@@ -12,6 +12,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
@@ -82,6 +83,15 @@ impl Tcp {
             Watched::ByRuntime(socket) => socket.local_addr().ok(),
             Watched::ByThread(socket) => socket.local_addr().ok(),
             Watched::Lost => None,
+        }
+    }
+
+    /// A second handle of the connection, by which it can be shut down while a protocol owns the first.
+    pub(crate) fn handle(&self) -> io::Result<socket2::Socket> {
+        match &self.socket {
+            Watched::ByRuntime(socket) => SockRef::from(socket).try_clone(),
+            Watched::ByThread(socket) => SockRef::from(&**socket).try_clone(),
+            Watched::Lost => Err(ErrorKind::NotConnected.into()),
         }
     }
 

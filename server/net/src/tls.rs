@@ -223,6 +223,11 @@ impl Certificate {
         self.files.key.starts_with("/run/credentials")
     }
 
+    /// Who certifies clients, where they are asked for certificates.
+    pub(crate) fn authorities(&self) -> Option<Arc<Authorities>> {
+        self.clients.clone()
+    }
+
     /// Whom the chain is of that a client has shown.
     pub(crate) fn certified(&self, chain: &[CertificateDer<'_>]) -> Option<Certified> {
         self.clients.as_ref()?.certified(chain)

@@ -127,8 +127,11 @@ impl Case {
         Client::try_over(stream, Version::new(5, 8))
     }
 
-    /// Who somebody is who shows a certificate and nothing else, or why not.
-    fn user(&self, shown: Option<&Shown>) -> Result<String, String> {
+    /// The connection of somebody who shows a certificate and nothing else, or why there is none.
+    fn logged_in(
+        &self,
+        shown: Option<&Shown>,
+    ) -> Result<Client<StreamOwned<ClientConnection, TcpStream>>, String> {
         let mut client = self.connect(shown).map_err(|error| error.to_string())?;
         client.greet(NotificationFilter::default(), &AuthToken::default());
         client.success();
@@ -137,7 +140,16 @@ impl Case {
             ..AuthToken::default()
         })]);
         client.answer()?;
-        match &client.query("SHOW CURRENT USER YIELD user").0[0][0] {
+        Ok(client)
+    }
+
+    /// Who that is.
+    fn user(&self, shown: Option<&Shown>) -> Result<String, String> {
+        match &self
+            .logged_in(shown)?
+            .query("SHOW CURRENT USER YIELD user")
+            .0[0][0]
+        {
             Value::String(user) => Ok(user.clone()),
             other => panic!("no name: {other:?}"),
         }
@@ -200,6 +212,7 @@ fn authorities_are_exchanged_without_a_restart() {
     );
     assert_eq!(case.user(Some(&before)).unwrap(), "ana");
     case.user(Some(&after)).unwrap_err();
+    let mut open = case.logged_in(Some(&before)).unwrap();
     std::fs::write(&case.authorities, second.as_ref().pem()).unwrap();
     let mut tries = 0;
     while case.user(Some(&after)).is_err() {
@@ -208,6 +221,8 @@ fn authorities_are_exchanged_without_a_restart() {
         std::thread::sleep(Duration::from_millis(500));
     }
     case.user(Some(&before)).unwrap_err();
+    // A connection that has logged in has no time limit, so only the server can have ended it.
+    assert!(open.next().is_none());
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! The elements that the query of a hold or of an erasure finds.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use retrograph_engine::{Control, Parameters, QueryError, RowSink, RunOptions, Views};
+use retrograph_engine::{Control, Parameters, QueryError, Refusal, RowSink, RunOptions, Views};
 use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{Graph, GraphError};
+use retrograph_identity::{UserAuthorizer, on_standby};
 
 use crate::procedure::{Call, refused};
 
@@ -54,7 +56,7 @@ impl RowSink for Found {
     }
 }
 
-/// Runs a query with the option `parameters` on the graph that the call names. Returns the elements in its rows, or `None` if
+/// Runs a query with the rights of the caller and the option `parameters` on the graph that the call names. Returns the elements in its rows, or `None` if
 /// they are more than `limit`.
 pub(crate) fn find(
     call: &Call<'_, '_>,
@@ -78,8 +80,21 @@ pub(crate) fn find(
         Some(_) => return Err(refused("the option `parameters` is a map")),
     };
     let ending = (call.context.ending)();
+    let user = authorizer.and_then(|it| (&**it as &dyn Any).downcast_ref::<UserAuthorizer>());
+    if authorizer.is_some() && user.is_none() {
+        return Err(Refusal::Forbidden(
+            "a script cannot choose the elements of a hold or an erasure".to_owned(),
+        )
+        .into());
+    }
+    let user = user.map(|user| user.on(&name));
+    if user.as_ref().is_some_and(|user| !user.may_name_graph()) {
+        return Err(on_standby(&name).into());
+    }
     let options = RunOptions {
         is_read_only: true,
+        // The number of elements, and the text of an error, tell of the data.
+        authorizer: user.map(|user| Arc::new(user) as _),
         cancel: ending.cancel,
         timeout: ending.timeout,
         ..RunOptions::default()

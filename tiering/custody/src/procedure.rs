@@ -1,11 +1,10 @@
 //! The declaration of a procedure that also works without users, and what procedures have in common.
 
-use std::any::Any;
 use std::sync::Arc;
 
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError, Refusal, RuntimeError};
+use retrograph_engine::{Duty, Needs, QueryError, Refusal, RuntimeError};
 use retrograph_errors::chain;
 use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::CommitInfo;
@@ -13,7 +12,6 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::DEFAULT_TENANT;
-use retrograph_identity::UserAuthorizer;
 use retrograph_identity::{Arguments, Rows};
 use retrograph_server::Record;
 use retrograph_server::{Database, GraphInfo};
@@ -29,19 +27,19 @@ pub(crate) struct Call<'a, 'c> {
 }
 
 impl Call<'_, '_> {
-    /// Those of some records that the caller audits, each with whether a policy may hide elements of its graph from them. The
-    /// records have a `group`, a `graph` and `isListed`. Those of a dropped graph are for the auditors of its last tenant,
+    /// Those of some records that the caller audits, or has a duty for, each with whether a policy may hide elements of its graph from
+    /// them. The records have a `group`, a `graph` and `isListed`. Those of a dropped graph are for the auditors of its last tenant,
     /// because its name may have gone to another one.
-    pub(crate) fn audited(&self, records: Vec<Record>) -> Result<Vec<(Record, bool)>, QueryError> {
+    pub(crate) fn audited(
+        &self,
+        duty: Duty,
+        records: Vec<Record>,
+    ) -> Result<Vec<(Record, bool)>, QueryError> {
         let caller = self.context.caller;
         let Some(authorizer) = &caller.authorizer else {
             return Ok(records.into_iter().map(|record| (record, false)).collect());
         };
-        let user = (&**authorizer as &dyn Any).downcast_ref::<UserAuthorizer>();
-        let own = user
-            .map(UserAuthorizer::principal)
-            .transpose()?
-            .map(|it| it.tenant);
+        let own = authorizer.tenant().filter(|_| caller.is_auditor);
         let tenants = self.database.last_tenants().map_err(failed)?;
         let with_policies = self.database.records()?.run(
             "MATCH (p:FormerPolicy) RETURN DISTINCT {group: p.group}",
@@ -50,8 +48,7 @@ impl Call<'_, '_> {
         let seen = |record: Record| {
             let (name, group) = (record.text("graph"), record.value("group"));
             if record.value("isListed") == Value::Bool(true) {
-                let is_audited =
-                    !caller.is_confined || authorizer.may_see(&name) && caller.audits(&name);
+                let is_audited = caller.audits(&name) || caller.has_duty(duty, Some(&name));
                 return is_audited.then(|| (record, authorizer.is_restricted_on(&name)));
             }
             let last = tenants
@@ -77,14 +74,15 @@ impl Call<'_, '_> {
         }
     }
 
-    /// Refuses callers who may not audit. They need no right on the graph on which they call.
-    pub fn check_audits(&self) -> Result<(), Refusal> {
+    /// Refuses callers who neither audit nor have a duty. They need no right on the graph on which they call.
+    pub fn check_oversees(&self, duty: Duty) -> Result<(), Refusal> {
         let caller = self.context.caller;
-        match caller.is_auditor || !caller.is_confined {
+        match caller.is_auditor || caller.has_duty(duty, None) {
             true => Ok(()),
-            false => Err(Refusal::Forbidden(
-                "holds and erasures are shown only to those who have the action `audit`".to_owned(),
-            )),
+            false => Err(Refusal::Forbidden(format!(
+                "these records are shown only to those who have the action `audit` or `{}`",
+                duty.action()
+            ))),
         }
     }
 
@@ -99,6 +97,10 @@ impl Call<'_, '_> {
             .find(|info| *info.name == *name);
         found.ok_or_else(|| match self.database.group_named(&name) {
             Ok(_) => refused("the graph `system` has no holds, personal properties or retention"),
+            // The error lists the graphs of all tenants.
+            Err(_) if self.context.caller.is_confined => {
+                refused(format!("there is no graph `{name}`"))
+            }
             Err(error) => failed(error),
         })
     }

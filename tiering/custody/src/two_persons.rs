@@ -228,6 +228,7 @@ impl Findings {
             return Ok(None);
         };
         Ok(Some(GuardedChange {
+            kind: None,
             subject: Vec::from_iter(self.words).join(", "),
             circumstances: hex::encode(Sha256::digest(Vec::from_iter(self.credentials).join("\n"))),
             role: OMBUDSPERSON,

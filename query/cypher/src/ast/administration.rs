@@ -268,11 +268,19 @@ pub enum Privilege {
     Audit,
     /// `PRIVATE`: private queries.
     Private,
+    /// `ERASE`: erasures of personal data.
+    Erase,
+    /// `HOLD`: legal holds.
+    Hold,
+    /// `BUDGET`: privacy budgets.
+    Budget,
+    /// `PLAN`: plans of access files.
+    Plan,
 }
 
 impl Privilege {
     /// Every privilege.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 12] = [
         Self::Read,
         Self::ReadPast,
         Self::Write,
@@ -281,6 +289,10 @@ impl Privilege {
         Self::Admin,
         Self::Audit,
         Self::Private,
+        Self::Erase,
+        Self::Hold,
+        Self::Budget,
+        Self::Plan,
     ];
 
     /// The same as a privilege on elements, if it is about them.
@@ -290,7 +302,15 @@ impl Privilege {
             Self::Read => Some(ElementAction::Match),
             Self::Write => Some(ElementAction::Write),
             Self::ReadAndWrite => Some(ElementAction::All),
-            Self::ReadPast | Self::Schema | Self::Admin | Self::Audit | Self::Private => None,
+            Self::ReadPast
+            | Self::Schema
+            | Self::Admin
+            | Self::Audit
+            | Self::Private
+            | Self::Erase
+            | Self::Hold
+            | Self::Budget
+            | Self::Plan => None,
         }
     }
 
@@ -306,6 +326,10 @@ impl Privilege {
             Self::Admin => "ADMIN",
             Self::Audit => "AUDIT",
             Self::Private => "PRIVATE",
+            Self::Erase => "ERASE",
+            Self::Hold => "HOLD",
+            Self::Budget => "BUDGET",
+            Self::Plan => "PLAN",
         }
     }
 }

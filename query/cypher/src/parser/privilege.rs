@@ -82,7 +82,7 @@ const REFUSED: [(&[&str], &str); 11] = [
 ];
 
 /// What may be granted, for suggestions.
-const PRIVILEGES: [&str; 13] = [
+const PRIVILEGES: [&str; 17] = [
     "TRAVERSE",
     "CREATE",
     "DELETE",
@@ -96,6 +96,10 @@ const PRIVILEGES: [&str; 13] = [
     "ADMIN",
     "AUDIT",
     "PRIVATE",
+    "ERASE",
+    "HOLD",
+    "BUDGET",
+    "PLAN",
 ];
 
 /// A privilege as read, before it is known on what.
@@ -169,6 +173,10 @@ impl Parser<'_> {
             Named::Is(Privilege::Audit) if !graphs.is_empty() => {
                 return Err(wrong("what auditors read is about all graphs")
                     .help("write `GRANT AUDIT ON GRAPH * TO …`"));
+            }
+            Named::Is(Privilege::Plan) if !graphs.is_empty() => {
+                return Err(wrong("an access file is about all graphs")
+                    .help("write `GRANT PLAN ON GRAPH * TO …`"));
             }
             Named::All if is_database => Named::Is(Privilege::Schema),
             named => named,
@@ -261,6 +269,10 @@ impl Parser<'_> {
             "ADMIN" => Privilege::Admin,
             "AUDIT" => Privilege::Audit,
             "PRIVATE" => Privilege::Private,
+            "ERASE" => Privilege::Erase,
+            "HOLD" => Privilege::Hold,
+            "BUDGET" => Privilege::Budget,
+            "PLAN" => Privilege::Plan,
             "ALL DBMS PRIVILEGES" => return Err(for_administrators(span)),
             "" => return Err(self.unexpected("a privilege such as `MATCH {*}` or `WRITE`")),
             _ => {
@@ -282,7 +294,7 @@ impl Parser<'_> {
                 return Err(match known {
                     Some((_, instead)) => error.help(*instead),
                     None => error
-                        .help("there are `TRAVERSE`, `READ {…}`, `MATCH {…}`, `CREATE`, `DELETE`, `SET PROPERTY {…}`, `RECLASSIFY`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN`, `AUDIT` and `PRIVATE`")
+                        .help("there are `TRAVERSE`, `READ {…}`, `MATCH {…}`, `CREATE`, `DELETE`, `SET PROPERTY {…}`, `RECLASSIFY`, `WRITE`, `ALL GRAPH PRIVILEGES`, `READ PAST`, `SCHEMA`, `ADMIN`, `AUDIT`, `PRIVATE`, `ERASE`, `HOLD`, `BUDGET` and `PLAN`")
                         .suggest(&said, PRIVILEGES),
                 });
             }

@@ -168,11 +168,11 @@ fn assignment(g: &mut Generator<'_>) -> RoleAssignment {
 }
 
 fn grant(g: &mut Generator<'_>) -> PrivilegeGrant {
-    let privilege = Privilege::ALL[g.below(8)];
+    let privilege = Privilege::ALL[g.below(Privilege::ALL.len())];
     PrivilegeGrant {
         privilege,
         graphs: match privilege {
-            Privilege::Audit => Vec::new(),
+            Privilege::Audit | Privilege::Plan => Vec::new(),
             _ => g.many(0, name),
         },
         roles: g.many(1, name),

@@ -67,6 +67,10 @@ pub(crate) const fn actions(privilege: Privilege) -> &'static [&'static str] {
         Privilege::Admin => &["admin"],
         Privilege::Audit => &["audit"],
         Privilege::Private => &["private"],
+        Privilege::Erase => &["erase"],
+        Privilege::Hold => &["hold"],
+        Privilege::Budget => &["budget"],
+        Privilege::Plan => &["plan"],
     }
 }
 

@@ -7,6 +7,7 @@
 use crate::base::restriction::{Restriction, ViewRequest};
 use std::any::Any;
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use retrograph_cypher::ast::{
     Clause, ExpressionKind, ProcedureCall, Query, SchemaCommand, StatementBody,
@@ -14,6 +15,7 @@ use retrograph_cypher::ast::{
 
 use super::access::Access;
 use super::administration::procedure;
+use super::needs::{Duty, Right};
 
 /// What a statement is about to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,8 +28,8 @@ pub struct RequiredPrivileges<'p> {
     pub reads_files: bool,
     /// The procedure that it calls, if it does nothing but call it and choose among its rows.
     pub only_call: Option<&'p str>,
-    /// Whether it is that call alone, with constants and parameters as arguments, and needs no more than a login.
-    pub needs_only_login: bool,
+    /// The right that this procedure declares, if the statement is the call alone, with constants and parameters as arguments.
+    pub bare_right: Option<Right>,
 }
 
 impl<'p> RequiredPrivileges<'p> {
@@ -39,7 +41,7 @@ impl<'p> RequiredPrivileges<'p> {
             reads_past: false,
             reads_files: false,
             only_call: None,
-            needs_only_login: false,
+            bare_right: None,
         }
     }
 }
@@ -170,6 +172,21 @@ pub trait Authorizer: Any + Debug + Send + Sync {
     /// Whether the caller reads who did what in a database.
     fn may_audit(&self, _database: &str) -> bool {
         self.rights().audits
+    }
+
+    /// Whether the caller may read a database.
+    fn may_read(&self, _database: &str) -> bool {
+        self.rights().administers
+    }
+
+    /// Whether the caller has a duty in a database, or in any if none is named.
+    fn has_duty(&self, _duty: Duty, _database: Option<&str>) -> bool {
+        self.rights().administers
+    }
+
+    /// The tenant of the caller, if they belong to one.
+    fn tenant(&self) -> Option<Arc<str>> {
+        None
     }
 
     /// What the caller may do beside.

@@ -8,7 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::authorizer::Authorizer;
+use super::authorizer::{Authorizer, Refusal};
+use super::needs::Duty;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 
@@ -75,6 +76,46 @@ impl Caller {
                     .authorizer
                     .as_ref()
                     .is_none_or(|it| it.may_audit(graph))
+    }
+
+    /// Whether they also see the query texts of others there. Those can quote data, so the caller has to be a reader too.
+    #[must_use]
+    pub fn audits_texts(&self, graph: &str) -> bool {
+        !self.is_confined
+            || self.audits(graph) && self.authorizer.as_ref().is_none_or(|it| it.may_read(graph))
+    }
+
+    /// Whether they have a duty in a graph, or in any if none is named.
+    #[must_use]
+    pub fn has_duty(&self, duty: Duty, graph: Option<&str>) -> bool {
+        let is_granted = |authorizer: &Arc<dyn Authorizer>| authorizer.has_duty(duty, graph);
+        !self.is_confined || !self.is_tool && self.authorizer.as_ref().is_some_and(is_granted)
+    }
+
+    /// Refuses a caller who lacks a duty in a graph.
+    ///
+    /// # Errors
+    /// They lack it.
+    pub fn require(&self, duty: Duty, graph: &str) -> Result<(), Refusal> {
+        match self.has_duty(duty, Some(graph)) {
+            true => Ok(()),
+            false => Err(Refusal::Forbidden(format!(
+                "the action `{}` on graph `{graph}` is not granted; an administrator can grant a role that has it",
+                duty.action()
+            ))),
+        }
+    }
+
+    /// The tenant to which their audit is limited. There is none for those who may know about all tenants.
+    ///
+    /// # Errors
+    /// They are limited, and it is not known to which tenant.
+    pub fn audited_tenant(&self) -> Result<Option<Arc<str>>, Refusal> {
+        let unknown = || Refusal::Undecided("the tenant of the caller is not known".to_owned());
+        let tenant = || self.authorizer.as_ref()?.tenant();
+        self.is_confined
+            .then(|| tenant().ok_or_else(unknown))
+            .transpose()
     }
 }
 

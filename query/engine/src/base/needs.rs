@@ -13,10 +13,40 @@ pub enum Right {
     ReadPast,
     /// The actions `read` and `write` on the graph.
     Write,
+    /// The action `read` or the action `audit` on the graph.
+    Receipts,
     /// The action `audit` on every graph of the tenant.
     Audit,
+    /// The action of a duty on some graph. Only the body knows which graph is meant, so it has to [ask](crate::Caller::require) too.
+    Duty(Duty),
     /// The action `admin` on every graph of every tenant.
     Admin,
+}
+
+/// A part of administration that can be granted by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Duty {
+    /// Erasing personal data.
+    Erase,
+    /// Placing legal holds, and asking for their release.
+    Hold,
+    /// Setting privacy budgets.
+    Budget,
+    /// Reading the rules of all tenants, and planning their changes.
+    Plan,
+}
+
+impl Duty {
+    /// The name of its action in grants.
+    #[must_use]
+    pub const fn action(self) -> &'static str {
+        match self {
+            Self::Erase => "erase",
+            Self::Hold => "hold",
+            Self::Budget => "budget",
+            Self::Plan => "plan",
+        }
+    }
 }
 
 /// What is changed, from the least to the most.
@@ -68,6 +98,12 @@ impl Needs {
             is_of_state: true,
             ..self
         }
+    }
+
+    /// Does a duty.
+    #[must_use]
+    pub const fn duty(duty: Duty) -> Self {
+        Self::new(Right::Duty(duty), Effect::Administration)
     }
 
     /// Any other combination.

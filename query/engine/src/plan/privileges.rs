@@ -5,7 +5,7 @@
 use super::{Access, Expression, Operator, Plan};
 use crate::base::authorizer::{Refusal, RequiredPrivileges};
 use crate::base::host_info::Caller;
-use crate::base::needs::{Effect, Right};
+use crate::base::needs::{Duty, Effect, Right};
 use crate::functions::Procedure;
 
 impl Plan {
@@ -27,14 +27,19 @@ impl Plan {
             reads_past: is_as_of || self.reads_past || needs(Right::ReadPast),
             reads_files: self.reads_csv,
             only_call: self.only_call(),
-            needs_only_login: bare_call.is_some_and(|it| it.needs.right == Right::Login),
+            bare_right: bare_call.map(|it| it.needs.right),
         })?;
         for procedure in &self.calls {
             let missing = match procedure.needs.right {
                 Right::Admin if caller.is_confined => {
                     "`admin` on every graph of every tenant, which the built-in role `admin` has"
+                        .to_owned()
                 }
-                Right::Audit if !caller.is_auditor => "`audit` on every graph",
+                Right::Audit if !caller.is_auditor => "`audit` on every graph".to_owned(),
+                Right::Duty(duty @ Duty::Plan) if !caller.has_duty(duty, None) => {
+                    "`plan` on every graph, and a user of the tenant `main`".to_owned()
+                }
+                Right::Duty(duty) if !caller.has_duty(duty, None) => format!("`{}`", duty.action()),
                 _ => continue,
             };
             let name = &procedure.name;
@@ -48,7 +53,7 @@ impl Plan {
     /// A tool never administers or audits. Without a login, it also leaves the schema and the files of the machine alone.
     fn check_for_tool(&self, caller: &Caller) -> Result<(), Refusal> {
         let administers = |it: &&Procedure| {
-            matches!(it.needs.right, Right::Admin | Right::Audit)
+            matches!(it.needs.right, Right::Admin | Right::Audit | Right::Duty(_))
                 || it.needs.effect == Effect::Administration
         };
         let refused = match self.calls.iter().map(|it| &**it).find(administers) {

@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::entry::LEVEL;
 use retrograph_graph::graph::CanApply;
-use retrograph_graph::rows::meta::{INCARNATION_FORMAT, POLICY_FORMAT, STORE_FORMAT};
+use retrograph_graph::rows::meta::{INCARNATION_FORMAT, STORE_FORMAT};
 
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
@@ -167,14 +167,14 @@ impl Database {
         Ok(())
     }
 
-    /// Keeps programs that know no policies from opening this database, on every member. Only where `system` is led.
+    /// Keeps programs that do not know a format from opening this database, on every member. Only where `system` is led.
     ///
     /// # Errors
     /// A member is such a program or holds the format back, or the system graph cannot be changed.
-    pub fn require_policy_format(&self) -> Result<(), DatabaseError> {
-        match self.system.graph().require_format(POLICY_FORMAT) {
+    pub fn require_system_format(&self, format: u32) -> Result<(), DatabaseError> {
+        match self.system.graph().require_format(format) {
             Ok(true) => Ok(()),
-            Ok(false) => Err(DatabaseError::PolicyFormatHeld),
+            Ok(false) => Err(DatabaseError::SystemFormatHeld(format)),
             Err(error) => Err(RegistryError::from(error).into()),
         }
     }

@@ -18,6 +18,7 @@ use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
 use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_graph::kv::StoreError;
+use retrograph_graph::rows::meta::{ALIAS_FORMAT, POLICY_FORMAT};
 use retrograph_graph::rule::{RuleDefinition, RuleKind};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
@@ -86,7 +87,7 @@ impl Database {
         to: &str,
         by: CommitInfo,
     ) -> Result<Arc<Graph>, DatabaseError> {
-        self.require_alias_format()?;
+        self.require_system_format(ALIAS_FORMAT)?;
         let by = doing(by, format!("fork graph `{name}` as `{to}`, on standby"));
         self.make_from(self, [name, to], None, true, by)
     }
@@ -226,7 +227,7 @@ impl Database {
         self.check_region_of_copy(&parent.name, &residency)?;
         match bequest.policies.is_empty() && residency.is_empty() {
             true => Ok(()),
-            false => self.require_policy_format(),
+            false => self.require_system_format(POLICY_FORMAT),
         }
     }
 

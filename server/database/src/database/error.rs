@@ -125,11 +125,16 @@ pub enum DatabaseError {
     /// A graph is to be placed or read outside of its regions.
     #[error(transparent)]
     Residency(#[from] ResidencyError),
-    /// A rule is to be stored that some member would ignore.
+    /// A record is to be stored in `system` that some member would ignore or could not read.
     #[error(
-        "policies and residency rules need format 7: upgrade all members, and start them without --format-level"
+        "this change needs format {0}: upgrade all members, and start them without --format-level"
     )]
-    PolicyFormatHeld,
+    SystemFormatHeld(u32),
+    /// The receipts of `system` are to be required.
+    #[error(
+        "receipts cannot be required of `system`, because operators need it when no ledger can be written; keep them without that"
+    )]
+    RequiredOfSystem,
     /// A policy would test a sealed value.
     #[error(
         "`{key}` is personal in graph `{graph}`, and a policy cannot test a personal property; test a plain one"
@@ -140,11 +145,6 @@ pub enum DatabaseError {
         /// The property.
         key: Arc<str>,
     },
-    /// An alias or a graph on standby is to be made, which some member would ignore.
-    #[error(
-        "aliases and releases need format 10: upgrade all members, and start them without --format-level"
-    )]
-    AliasFormatHeld,
     /// A member may not know internal graphs.
     #[error("all members must run this version first, without `general.format_level`")]
     InternalGraphHeld,

@@ -186,7 +186,7 @@ fn record(database: &Arc<Database>) -> Procedure {
 fn verify(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        ("graph.verify", Needs::new(Right::Audit, Effect::Record)),
+        ("graph.verify", Needs::new(Right::Read, Effect::Record)),
         "Takes the next step of a `job` that checks all that this graph stores, and begins it if there is none. It is to be \
          called until the `state` is no longer 'unfinished'; `retrograph job verify` does. For those who may audit.",
         &[("job", Type::String)],

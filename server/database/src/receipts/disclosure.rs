@@ -114,7 +114,7 @@ fn token(database: &Arc<Database>) -> Procedure {
 fn prove_property(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        ("graph.proveProperty", Needs::AUDIT),
+        ("graph.proveProperty", Needs::READ),
         "The proof that the last commit that changed an `element`, named by its id, left it with a `property`. It shows the \
          header of that commit and nothing else that it wrote. No row if the element has no such property. For those who may \
          audit.",

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use retrograph_engine::{Collected, Output, Parameters, RunOptions};
+use retrograph_engine::{
+    Caller, Collected, Duty, Output, Parameters, QueryError, Refusal, RunOptions, RuntimeError,
+};
+use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_raft::GroupId;
@@ -101,6 +104,40 @@ impl Database {
                 })
             });
         Ok(related.collect())
+    }
+
+    /// Refuses a caller who lacks a duty in a graph, or in one that is related to it. Related graphs share keys and budgets.
+    ///
+    /// # Errors
+    /// The caller lacks the duty, or the system graph cannot be read.
+    pub fn require_in_relatives(
+        &self,
+        caller: &Caller,
+        duty: Duty,
+        name: &str,
+    ) -> Result<(), QueryError> {
+        caller.require(duty, name)?;
+        if !caller.is_confined {
+            return Ok(());
+        }
+        let list = self.list()?;
+        let unknown = || {
+            RuntimeError::argument(format!("there is no graph `{name}`"))
+                .with_code(ErrorCode::GraphNotFound)
+        };
+        let relatives = self.relatives(list.find(name).ok_or_else(unknown)?.group);
+        let relatives = relatives.map_err(|error| RuntimeError::argument(chain(&error)))?;
+        // A graph on standby has only the grants that its release has left there.
+        let mut others = list
+            .in_service()
+            .filter(|info| relatives.iter().any(|it| it.group == info.group));
+        match others.all(|info| caller.has_duty(duty, Some(&info.name))) {
+            true => Ok(()),
+            false => Err(Refusal::Forbidden(format!(
+                "this change also reaches the source and the copies of graph `{name}`, and the action `{}` is not granted on all of them",
+                duty.action()
+            )).into()),
+        }
     }
 
     /// The last tenant of each graph that was ever listed, by its group. The default tenant is none.

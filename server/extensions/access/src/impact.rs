@@ -18,7 +18,7 @@ use retrograph_errors::ErrorCode;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_identity::{Directory, Proof, UserAuthorizer};
+use retrograph_identity::{Action, Directory, Proof, UserAuthorizer};
 use retrograph_receipt::cbor::Writer;
 use retrograph_server::{Database, DatabaseError, RecordedRequest, write_output};
 use retrograph_usage::{UsageRecord, hour_of};
@@ -54,12 +54,16 @@ pub(crate) struct Impact {
     authorised: u64,
     versions: BTreeMap<Arc<str>, Version>,
     elsewhere: Vec<Value>,
+    /// The graphs that were left out because of the caller's rights.
+    withheld: u64,
 }
 
 /// The requests to replay, and the users and policies before and after.
 pub(crate) struct Replay<'r, 'c> {
     pub database: &'r Database,
     pub context: &'r CallContext<'c>,
+    /// The caller, unless that is the owner of the process.
+    pub user: Option<&'r UserAuthorizer>,
     pub states: [Arc<Directory>; 2],
     pub since: SystemTime,
     /// The most receipts of one graph.
@@ -181,9 +185,8 @@ impl Replay<'_, '_> {
                 .map(|user| (user.id, user.name)),
         );
         for [name, shown] in self.database.names_in_service().map_err(failed)? {
-            // The rows that other users gain or lose would tell the caller about data that a policy hides.
-            let caller = self.context.caller.authorizer.as_ref();
-            if caller.is_some_and(|caller| caller.is_restricted_on(&name)) {
+            if !self.may_replay(&name) {
+                impact.withheld += 1;
                 continue;
             }
             let graph = match self.database.current_graph(&name) {
@@ -234,6 +237,19 @@ impl Replay<'_, '_> {
         }
         (self.context.check)(0)?;
         Ok(impact)
+    }
+
+    /// Whether the caller may learn the requests of a graph, and the rows that they gain or lose. Those numbers tell of the data,
+    /// because the caller chooses the policies.
+    fn may_replay(&self, graph: &str) -> bool {
+        self.user.is_none_or(|user| {
+            let reads = || {
+                user.on(graph)
+                    .decide(&[Action::Read, Action::ReadPast])
+                    .is_ok_and(|it| it.is_allowed())
+            };
+            user.may_audit(graph) && reads() && !user.is_restricted_on(graph)
+        })
     }
 
     /// What changes for a request, if anything does.
@@ -435,6 +451,7 @@ impl Impact {
                         .map(|(graph, version)| (&**graph, int(version.0))),
                 ),
             ),
+            ("withheld", int(self.withheld)),
             ("elsewhere", Value::list(self.elsewhere.clone())),
         ])
     }

@@ -14,7 +14,7 @@ use crate::file::File;
 use crate::history::{History, Step, of_rule};
 use crate::rule::{Change, Kind, Rule, Rules, changes};
 use crate::setting::instant;
-use crate::write::{Writer, need_policy_format};
+use crate::write::{Writer, format_of};
 use crate::{failed, live, refused};
 
 /// How many commits back the authors and the reverts of rules are looked for.
@@ -60,8 +60,8 @@ pub(crate) fn apply(
 ) -> Result<(Vec<Change>, Version), QueryError> {
     let database = directory.database();
     let live = live::read(database, &database.records()?, None)?;
-    if need_policy_format(&changes(&live, &file.over(&live))) {
-        database.require_policy_format().map_err(failed)?;
+    if let Some(format) = format_of(&changes(&live, &file.over(&live))) {
+        database.require_system_format(format).map_err(failed)?;
     }
     let applied = directory.change_users(author, "apply an access file", |records| {
         let live = live::read(database, records, None)?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Duty, Effect, Needs, QueryError, Right};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
@@ -26,7 +26,7 @@ pub fn entries() -> Vec<Entry> {
     let maps = || Type::List(Box::new(Type::Map));
     vec![
         Signature::new(
-            Needs::INSPECT,
+            Needs::new(Right::Duty(Duty::Plan), Effect::None),
             "access.export",
             "The tenants, roles, users' roles, policies, budgets and flags as an access file, or `only` some sections. With the option `file`, \
              that file after it has adopted the drift and the `fixes` of a forecast.",
@@ -35,7 +35,7 @@ pub fn entries() -> Vec<Entry> {
         .gives("file", Type::String)
         .rows(|call| Ok(vec![vec![Value::string(export(call)?)]])),
         Signature::new(
-            Needs::ADMINISTER,
+            Needs::duty(Duty::Plan),
             "access.plan",
             "What applying an access file would change, who last changed each rule, and what that would do to the requests of the last \
              `seconds`, by up to `sample` receipts of each graph. The option `from` is another file to start from. Nothing is changed.",
@@ -197,6 +197,7 @@ fn plan(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
                 impact = Replay {
                     database,
                     context: call.context,
+                    user: call.user().ok(),
                     states,
                     since,
                     sample: sample.cast_unsigned(),

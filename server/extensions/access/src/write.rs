@@ -3,8 +3,9 @@
 use retrograph_approvals::FlagSetting;
 use retrograph_budgets::budget_record;
 use retrograph_engine::QueryError;
+use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
-use retrograph_identity::{ATTRIBUTE, Action, DEFAULT_TENANT, EVERY_GRAPH, new_policy};
+use retrograph_identity::{ATTRIBUTE, DEFAULT_TENANT, EVERY_GRAPH, new_policy};
 use retrograph_server::{Database, Record, Records, StoredPolicy};
 
 use crate::file::{File, message};
@@ -28,17 +29,14 @@ pub(crate) struct Writer<'w> {
     pub user: &'w str,
 }
 
-/// Whether earlier programs could not read what some changes store.
-pub(crate) fn need_policy_format(changes: &[Change]) -> bool {
-    changes
-        .iter()
-        .any(|change| match (change.rule.kind, &change.after) {
-            (Kind::Policy | Kind::Privilege, Some(_)) => true,
-            (Kind::RoleGrant | Kind::TenantGrant, Some(value)) => {
-                actions(value).is_ok_and(|actions| actions.contains(Action::Private))
-            }
-            _ => false,
-        })
+/// The storage format that keeps out the programs which could not read what some changes store.
+pub(crate) fn format_of(changes: &[Change]) -> Option<u32> {
+    let format = |change: &Change| match (change.rule.kind, &change.after) {
+        (Kind::Policy | Kind::Privilege, Some(_)) => Some(POLICY_FORMAT),
+        (Kind::RoleGrant | Kind::TenantGrant, Some(value)) => actions(value).ok()?.format(),
+        _ => None,
+    };
+    changes.iter().filter_map(format).max()
 }
 
 impl Writer<'_> {

@@ -25,6 +25,9 @@ pub const WAITING_PERIOD: i64 = 7 * 86_400_000_000;
 /// A change that needs a second person.
 #[derive(Clone, Debug)]
 pub struct GuardedChange {
+    /// The kind of a request that only an approval settles. Without one, it is a change of the guard itself, which may also be made
+    /// after the waiting period.
+    pub kind: Option<&'static str>,
     /// What is changed, in the words that the approver reads.
     pub subject: String,
     /// A digest of the circumstances that the approver relies on. A request does not count in other circumstances.
@@ -53,7 +56,7 @@ impl GuardedChange {
         records: &Records<'_>,
         author: &Author,
     ) -> Result<Option<Approval>, QueryError> {
-        for request in decisions(records, KIND, &self.subject)? {
+        for request in decisions(records, self.kind.unwrap_or(KIND), &self.subject)? {
             let is_open = matches!(&*request.state(), "pending" | "approved");
             if is_open && request.requester == author.id && request.details()? == self.details() {
                 return Ok(Some(request));
@@ -73,18 +76,21 @@ impl GuardedChange {
     }
 
     fn new_request(&self, author: &Author, user: &Arc<str>, activity: &str) -> Approval {
-        let waits_until = SystemTime(MachineClock.now().0 + WAITING_PERIOD);
+        let waits_until = self
+            .kind
+            .is_none()
+            .then(|| SystemTime(MachineClock.now().0 + WAITING_PERIOD));
         let request = Request {
-            kind: KIND,
+            kind: self.kind.unwrap_or(KIND),
             subject: &self.subject,
             details: self.details(),
             tenant: &self.tenant,
             role: self.role,
             reason: activity,
-            expires: Some(SystemTime(waits_until.0 + VALIDITY)),
+            expires: waits_until.map(|end| SystemTime(end.0 + VALIDITY)),
         };
         Approval {
-            waits_until: Some(waits_until),
+            waits_until,
             concerned: Some(self.concerned.clone()),
             ..request.pending((Arc::clone(&author.id), Arc::clone(user)))
         }
@@ -92,7 +98,19 @@ impl GuardedChange {
 
     fn refusal(&self, request: &Approval) -> QueryError {
         let (id, role) = (&request.id, self.role);
-        let end = request.waits_until.unwrap_or(request.expires).datetime();
+        let refusal = |remedy: String| {
+            let message = format!(
+                "nothing was changed, because it takes two persons to {}. {remedy}",
+                self.subject
+            );
+            Refusal::Forbidden(message).into()
+        };
+        let Some(end) = request.waits_until.map(SystemTime::datetime) else {
+            return refusal(format!(
+                "Repeat the statement after a user of the tenant `{}` with the role `{role}` has run `retrograph approval approve {id}`",
+                self.tenant
+            ));
+        };
         let approval = match self
             .approvable_from
             .filter(|from| request.decided.is_some() || MachineClock.now() < *from)
@@ -104,11 +122,9 @@ impl GuardedChange {
                 "Repeat the statement after a user with the role `{role}` has run `retrograph approval approve {id}`, or"
             ),
         };
-        let message = format!(
-            "nothing was changed, because it takes two persons to {}. {approval} from {end} on if nobody has refused the request",
-            self.subject
-        );
-        Refusal::Forbidden(message).into()
+        refusal(format!(
+            "{approval} from {end} on if nobody has refused the request"
+        ))
     }
 }
 
@@ -156,7 +172,7 @@ pub fn commit_guarded(
         tracing::warn!(
             request = &*request.id,
             change = &*request.subject,
-            "a guarded change waits for an approver or a veto"
+            "a guarded change waits for a second person"
         );
     }
     Ok(committed?.1)

@@ -386,22 +386,23 @@ impl Directory {
 
     /// Keeps releases from opening the database that could not read a grant of these actions.
     fn require_format_of(&self, actions: Actions) -> Result<()> {
-        match actions.contains(Action::Private) {
-            true => Ok(self.database.require_policy_format()?),
-            false => Ok(()),
-        }
+        let require = |format| self.database.require_system_format(format);
+        Ok(actions.format().map_or(Ok(()), require)?)
     }
 
     /// Records failed logins for auditors.
-    pub(crate) fn record(&self, failures: &[FailedLogins]) -> Result<()> {
+    ///
+    /// # Errors
+    /// This member does not lead, or the system graph cannot be changed.
+    pub fn record_failures(&self, failures: &[FailedLogins]) -> Result<()> {
         let row = |failed: &FailedLogins| {
             let entries = [
                 ("user", Value::String(Arc::clone(&failed.user))),
                 ("peer", failed.peer.as_str().into()),
                 ("addresses", Value::Int(failed.addresses)),
                 ("count", Value::Int(failed.count)),
-                ("first", Value::Int(failed.first.0)),
-                ("last", Value::Int(failed.last.0)),
+                ("first", Value::Int(failed.first)),
+                ("last", Value::Int(failed.last)),
             ];
             let entries = entries
                 .into_iter()

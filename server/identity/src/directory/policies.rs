@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
 use retrograph_graph::visibility::Literal;
 use retrograph_policy::{Policy, PolicyError};
@@ -190,7 +191,7 @@ impl Directory {
             .policies
             .check_change(&changes.removed, &changes.added)?;
         if !changes.added.is_empty() {
-            self.database.require_policy_format()?;
+            self.database.require_system_format(POLICY_FORMAT)?;
             self.database.check_testable(&changes.added)?;
         }
         let list = |policies: &[StoredPolicy]| {

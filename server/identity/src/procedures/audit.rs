@@ -45,17 +45,9 @@ pub(super) fn entries() -> Vec<Entry> {
     ]
 }
 
-/// The tenant whose users an auditor may know about; none for those who may know about all.
-fn audited_tenant(call: &Call<'_, '_>) -> Result<Option<Arc<str>>, QueryError> {
-    match call.context.caller.is_confined {
-        true => Ok(Some(call.user()?.principal()?.tenant)),
-        false => Ok(None),
-    }
-}
-
 fn failed_logins(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
     let limit = call.arguments.limit(0)?;
-    let tenant = audited_tenant(call)?;
+    let tenant = call.context.caller.audited_tenant()?;
     let users = call.directory.users()?;
     let is_own = |name: &str| {
         let user = users.iter().find(|user| &*user.name == name);
@@ -80,7 +72,7 @@ fn failed_logins(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
 
 fn changes(call: &Call<'_, '_>) -> Result<Vec<Vec<Value>>, QueryError> {
     let limit = call.arguments.limit(0)?;
-    let tenant = audited_tenant(call)?;
+    let tenant = call.context.caller.audited_tenant()?;
     let (changes, has_older) = call
         .directory
         .changes(limit, tenant.as_deref(), || (call.context.check)(0))?;

@@ -201,7 +201,7 @@ impl Api {
         let found = call.session.targets.lock().find(named, &identity);
         let target = found.map_err(refused)?;
         let (tag, needs) = (call.session.tag, call.session.needs);
-        (identity.require(needs.right, target.graph_name())).map_err(refused)?;
+        target.require(needs.right, &identity).map_err(refused)?;
         let terms = Terms {
             tag,
             is_read_only: terms.is_read_only || needs.is_read(),

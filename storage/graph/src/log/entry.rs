@@ -55,7 +55,8 @@ pub const FORMAT: u8 = 2;
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
 /// 10: no new entry, but the store format of aliases.
-pub const LEVEL: u32 = 10;
+/// 11: no new entry, but the store format of separate duties.
+pub const LEVEL: u32 = 11;
 
 /// The level of [incarnation entries](super::incarnation).
 pub const INCARNATION_LEVEL: u32 = 6;

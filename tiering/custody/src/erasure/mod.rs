@@ -6,6 +6,7 @@
 //!
 //! The state `partial` is not stored. It is shown in place of `erased` and `final` if something [remains] that gives a value back.
 
+mod approval;
 pub(crate) mod job;
 mod moved;
 mod procedures;
@@ -52,6 +53,8 @@ record! {
         "reason" => reason: Option<Arc<str>>,
         "requestedBy" => requested_by: Arc<str>,
         "requested" => requested: SystemTime,
+        /// Whether a second person has approved it.
+        "isApproved" => is_approved: Option<bool>,
         "state" => state: Arc<str>,
         "epoch" => epoch: Option<u64>,
         "erased" => erased: Option<SystemTime>,

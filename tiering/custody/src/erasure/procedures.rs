@@ -1,10 +1,12 @@
 //! The procedures `erasure.*`.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
+use retrograph_approvals::commit_guarded;
 use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Duty, Needs, QueryError};
 use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::{Map, Value};
@@ -13,7 +15,7 @@ use retrograph_keyring::KeyRange;
 use retrograph_server::{Database, Field, SystemRecord, datetime, generation_domain, text_domain};
 
 use super::reach::Reach;
-use super::{Erasure, carry_out, job, obstacles, record, remains, state};
+use super::{Erasure, approval, carry_out, job, obstacles, record, remains, state};
 use crate::procedure::{Call, Declared, failed, int, list_of, new_id, refused, texts_type};
 use crate::{elements, holds, keyring, texts};
 
@@ -41,7 +43,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
     vec![
         Declared {
             name: "erasure.request",
-            needs: Needs::ADMINISTER,
+            needs: Needs::duty(Duty::Erase),
             description: "Erases the personal properties of the elements that the query `subject` finds, in every version, fork and \
                           backup. The options are its `parameters`, a `reason`, `atMost` so many elements, `texts` to erase all query \
                           texts of the graph too, and `dryRun`.",
@@ -82,14 +84,14 @@ pub(crate) fn procedures() -> Vec<Declared> {
 
 /// The erasures that the caller may see: all, or the one with an id.
 fn visible(call: &Call<'_, '_>, id: Value) -> Result<Vec<Erasure>, QueryError> {
-    call.check_audits()?;
+    call.check_oversees(Duty::Erase)?;
     call.database.refresh_users(None);
     let text = "MATCH (e:Erasure) WHERE $id IS NULL OR e.id = $id OPTIONAL MATCH (g:Graph {group: e.group}) \
                 RETURN e {.*, graph: coalesce(g.name, e.graph), isListed: g IS NOT NULL} ORDER BY e.requested DESC";
     let all = call.database.records()?.run(text, [("id", id)])?;
     // The record names elements and properties, which a policy may hide.
     let seen = call
-        .audited(all)?
+        .audited(Duty::Erase, all)?
         .into_iter()
         .filter(|(_, is_restricted)| !is_restricted);
     seen.map(|(erasure, _)| Erasure::read(&erasure)).collect()
@@ -243,6 +245,7 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Erasure, QueryError> 
         backup: None,
         written_off: None,
         earlier_backups: None,
+        is_approved: None,
     })
 }
 
@@ -251,6 +254,8 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         call.database,
         call.options(2, &["parameters", "reason", "atMost", "texts", "dryRun"])?,
     );
+    let caller = call.context.caller;
+    database.require_in_relatives(caller, Duty::Erase, &call.arguments.text(0)?)?;
     keyring::settings(&database.records()?)?;
     let erasure = requested(call, &options)?;
     if is_set(&options, "dryRun")? {
@@ -260,20 +265,27 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     }
     let changing = call.custody.changing.lock();
     holds::reconcile(database)?;
-    let by = call.by(format!(
+    let activity = format!(
         "request erasure {} in graph `{}`",
         erasure.id, erasure.graph
-    ));
-    let (is_erased, _) = database.change_records(&by, |records| {
-        records.create(&erasure)?;
-        carry_out(database, records, &erasure)
+    );
+    let is_erased = Cell::new(false);
+    commit_guarded(database, &caller.into(), &activity, |records| {
+        let change = approval::needed(records, &erasure, caller)?;
+        let is_approved = (change.is_some() && caller.authorizer.is_some()).then_some(true);
+        records.create(&Erasure {
+            is_approved,
+            ..erasure.clone()
+        })?;
+        is_erased.set(carry_out(database, records, &erasure)?);
+        Ok(change)
     })?;
     // A step that cannot be stated now is stated by the upkeep, and must not make the erasure look refused.
-    let record_job = |erasure| drop(job::record(database, erasure, &by.actor));
+    let record_job = |erasure| drop(job::record(database, erasure, &caller.actor));
     record_job(&erasure);
     drop(changing);
     let mut trouble = None;
-    if is_erased {
+    if is_erased.get() {
         database.spread_rules();
         trouble = keyring::maintain(call.custody, database)
             .err()

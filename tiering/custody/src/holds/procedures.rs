@@ -7,7 +7,7 @@ use retrograph_engine::functions::Signature;
 use retrograph_engine::functions::{instant_named, version_named};
 use retrograph_engine::output::element_id;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, Parameters, QueryError};
+use retrograph_engine::{Duty, Needs, Parameters, QueryError};
 use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
@@ -29,7 +29,7 @@ const RELEASE: &str = "hold.release";
 pub(crate) fn procedures() -> Vec<Declared> {
     let place = Declared {
         name: "hold.place",
-        needs: Needs::ADMINISTER,
+        needs: Needs::duty(Duty::Hold),
         description: "Places a legal hold on a graph, or on the elements that the option `query` finds with its `parameters`. \
                       The options `from` and `to` name the period of history, which is all that is kept by default.",
         parameters: vec![
@@ -78,7 +78,7 @@ pub(crate) fn procedures() -> Vec<Declared> {
     // A server whose users log in replaces it.
     let release = Declared {
         name: RELEASE,
-        needs: Needs::ADMINISTER,
+        needs: Needs::duty(Duty::Hold),
         description: "Releases a legal hold. It needs a server whose users log in.",
         parameters: vec![("id", Type::String), ("reason", Type::String)],
         required: 1,
@@ -147,6 +147,9 @@ fn period(graph: &Arc<Graph>, options: &Map) -> Result<Period, QueryError> {
 }
 
 fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
+    call.context
+        .caller
+        .require(Duty::Hold, &call.arguments.text(0)?)?;
     let (database, info) = (call.database, call.graph()?);
     let [case, authority] =
         [1, 2].map(|place| retrograph_approvals::reason(&call.arguments, place));
@@ -238,11 +241,11 @@ fn count(hold: &Terms) -> Value {
 }
 
 fn list(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
-    call.check_audits()?;
+    call.check_oversees(Duty::Hold)?;
     call.database.refresh_users(None);
     let text = "MATCH (h:Hold) OPTIONAL MATCH (g:Graph {group: h.group}) \
                 RETURN h {.*, graph: coalesce(g.name, h.graph), isListed: g IS NOT NULL} ORDER BY h.placed DESC";
-    let holds = call.audited(call.database.records()?.run(text, [])?)?;
+    let holds = call.audited(Duty::Hold, call.database.records()?.run(text, [])?)?;
     let row = |(properties, is_restricted): &(Record, bool)| {
         let (terms, hold) = (Terms::read(properties)?, HoldRecord::read(properties)?);
         let texts = [
@@ -303,7 +306,7 @@ pub(crate) fn release_entry(custody: &Arc<Custody>) -> Entry {
     let custody = Arc::clone(custody);
     let description = "Asks an ombudsperson to approve the release of a legal hold, for a `reason`. Called again after the approval, it \
                        releases the hold.";
-    Signature::new(Needs::ADMINISTER, RELEASE, description)
+    Signature::new(Needs::duty(Duty::Hold), RELEASE, description)
         .takes("id", Type::String)
         .may_take("reason", Type::String)
         .gives("state", Type::String)
@@ -329,7 +332,7 @@ fn release(
         call.directory
             .change_records(&call.actor(), &activity, |records| {
                 let found = records.run(
-                    "MATCH (h:Hold {id: $id, state: 'active'}) RETURN properties(h)",
+                    "MATCH (h:Hold {id: $id, state: 'active'}) OPTIONAL MATCH (g:Graph {group: h.group}) RETURN h {.*, graph: coalesce(g.name, h.graph)}",
                     [("id", id.as_str().into())],
                 )?;
                 let unknown = || {
@@ -337,7 +340,8 @@ fn release(
                         "no hold `{id:.40}` is in force; `SHOW HOLDS` lists the holds"
                     ))
                 };
-                let found = found.first().ok_or_else(unknown)?;
+                let is_own = |hold: &&Record| call.context.caller.has_duty(Duty::Hold, Some(&hold.text("graph")));
+                let found = found.iter().find(is_own).ok_or_else(unknown)?;
                 let hold = (Terms::read(found)?, HoldRecord::read(found)?.graph);
                 let approval = retrograph_approvals::take(records, RELEASE, &id, &user.id)?
                     .map(|(approval, _)| approval);

@@ -229,6 +229,7 @@ fn sealing(
     settings: &Settings,
 ) -> Result<GuardedChange, QueryError> {
     Ok(GuardedChange {
+        kind: None,
         subject,
         circumstances: settings.custodian_keys.concat(),
         role: OMBUDSPERSON,

@@ -31,14 +31,21 @@ pub(super) fn coverage(coverage: &Json) -> String {
             count(graphs as u64, "graph")
         ),
     };
+    let withheld = match coverage["withheld"].as_u64().unwrap_or(0) {
+        0 => String::new(),
+        graphs => format!(
+            " It leaves out {} that this user may not audit, or may not read in full.",
+            count(graphs, "graph")
+        ),
+    };
     let advice = match receipts.saturating_mul(100) < queries || replayed + authorised == 0 {
         true => " `retrograph receipts keep GRAPH --for 5%` keeps receipts for later plans.",
         false => "",
     };
     format!(
         "The impact is based on {share:.1} % of the period's traffic (statements: {queries}, with a receipt: {receipts}, replayed: {replayed}, \
-         writes that were only authorised: {authorised}). Requests that were refused have no receipt, and the effect of limits, budgets and \
-         flags is not estimated.{elsewhere}{advice}"
+         writes that were only authorised: {authorised}). Requests that were refused are not replayed, and the effect of limits, budgets and \
+         flags is not estimated.{elsewhere}{withheld}{advice}"
     )
 }
 

@@ -114,6 +114,8 @@ pub(super) fn receipts(procedures: &Procedures) -> Option<Listing> {
             "run",
             "number",
             "policies",
+            "onBehalfOf",
+            "refused",
         ],
     })
 }
@@ -355,6 +357,10 @@ const fn described(privilege: Privilege) -> (&'static str, &'static str, &'stati
         Privilege::Admin => ("admin", "database", "database"),
         Privilege::Audit => ("audit", "database", "database"),
         Privilege::Private => ("private", "graph", "ELEMENT(*)"),
+        Privilege::Erase => ("erase", "graph", "ELEMENT(*)"),
+        Privilege::Hold => ("hold", "graph", "ELEMENT(*)"),
+        Privilege::Budget => ("budget", "database", "database"),
+        Privilege::Plan => ("plan", "database", "database"),
     }
 }
 

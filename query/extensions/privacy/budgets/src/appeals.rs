@@ -5,7 +5,7 @@ use std::sync::Arc;
 use retrograph_approvals::{Request, reason, take};
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, Parameters, QueryError, Right};
+use retrograph_engine::{Duty, Effect, Needs, Parameters, QueryError, Right};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Action, Call, Entry, ForUsers, Principal, Records, UserAuthorizer};
@@ -30,7 +30,7 @@ pub(crate) fn entries() -> Vec<Entry> {
         .takes("epsilon", Type::Any)
         .takes("reason", Type::String);
     let reopen = Signature::new(
-        Needs::ADMINISTER,
+        Needs::duty(Duty::Budget),
         REOPEN,
         "Reopens the budgets of a graph after a restore. The first call asks `role`, by default `auditor`, for approval; a call after the approval reopens them.",
     );
@@ -128,8 +128,7 @@ pub(crate) fn redeem(
 
 /// Returns the id of the approval, and whether the budgets are open now.
 fn reopen(call: &Call<'_, '_>) -> Result<(Arc<str>, bool), QueryError> {
-    let (database, requester) = (call.directory.database(), call.user()?.principal()?.id);
-    let dataset = Dataset::of(database, &call.arguments.text(0)?)?;
+    let (dataset, requester) = (Dataset::for_budgets(call)?, call.user()?.principal()?.id);
     let (reason, incarnation) = (reason(&call.arguments, 1)?, call.directory.incarnation());
     // An approval that was restored with the database must not reopen anything.
     let subject = format!("{}/{incarnation}", dataset.id);

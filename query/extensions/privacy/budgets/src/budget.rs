@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Duty, Needs, QueryError};
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
 use retrograph_identity::{Call, Entry, ForUsers, Record, Records};
@@ -106,7 +106,7 @@ impl Budget {
 
 pub(crate) fn entry() -> Entry {
     Signature::new(
-        Needs::ADMINISTER,
+        Needs::duty(Duty::Budget),
         "privacy.setBudget",
         "Sets the budget of a 'tenant' or an 'analyst' ('*' for each one) on a graph: epsilon, delta, k, period, coolingDays \
          and approver. Null removes the budget. What was spent stays spent.",
@@ -119,7 +119,7 @@ pub(crate) fn entry() -> Entry {
 }
 
 fn set(call: &Call<'_, '_>) -> Result<(), QueryError> {
-    let dataset = Dataset::of(call.directory.database(), &call.arguments.text(0)?)?;
+    let dataset = Dataset::for_budgets(call)?;
     let (scope, name) = (call.arguments.text(1)?, call.arguments.text(2)?);
     let holder = match scope.as_str() {
         "tenant" => call

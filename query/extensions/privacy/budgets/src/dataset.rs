@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Duty;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{AsOf, Collected, Needs, Output, Parameters, QueryError, RunOptions};
 use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Directory, Entry, ForUsers, Records};
 use retrograph_privacy::Model;
@@ -63,6 +65,13 @@ impl Dataset {
             name: name.to_owned(),
             graph,
         })
+    }
+
+    /// The dataset of the graph that the first argument names, for a caller who may change its budgets.
+    pub(crate) fn for_budgets(call: &Call<'_, '_>) -> Result<Self, QueryError> {
+        let (database, name) = (call.directory.database(), call.arguments.text(0)?);
+        database.require_in_relatives(call.context.caller, Duty::Budget, &name)?;
+        Self::of(database, &name)
     }
 
     pub(crate) fn parameter(&self) -> (&'static str, Value) {
@@ -159,7 +168,7 @@ fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
     Model::new(&fields)?.check_limits()?;
     // With an earlier format, a restored `system` could not be told from the original.
     database
-        .require_policy_format()
+        .require_system_format(POLICY_FORMAT)
         .map_err(|error| refused(chain(&error)))?;
     let text = "MERGE (d:PrivacyDataset {id: $dataset}) ON CREATE SET d.incarnation = $incarnation, d.spends = 0 \
                 SET d.graph = $graph, d.model = $model";

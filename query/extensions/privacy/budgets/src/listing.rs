@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Duty, Needs, QueryError};
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Entry, ForUsers, Records, Rows};
@@ -39,7 +39,7 @@ const COLUMNS: [(&str, Type); 18] = [
 ];
 
 pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
-    let description = "The privacy budgets of the caller and their tenant. Auditors also see those of their tenant's analysts, and administrators all.";
+    let description = "The privacy budgets of the caller and their tenant. Auditors also see those of their tenant's analysts, and those who have the action `budget` all.";
     let entry = Signature::new(Needs::LOGIN, "privacy.budgets", description);
     let entry = COLUMNS
         .into_iter()
@@ -55,7 +55,7 @@ pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
                 continue;
             }
             let is_frozen = is_frozen(&dataset, call.directory);
-            for budget in visible(call, &records, &dataset.id)? {
+            for budget in visible(call, &records, &dataset)? {
                 let account =
                     Account::read(&records, &dataset.id, budget, &*budgets.accountant, now)?;
                 rows.push(row(&dataset, &account, is_frozen));
@@ -69,32 +69,35 @@ pub(crate) fn budgets(budgets: Arc<Budgets>) -> Entry {
 fn visible(
     call: &Call<'_, '_>,
     records: &Records<'_>,
-    dataset: &Arc<str>,
+    Declared {
+        id: dataset, graph, ..
+    }: &Declared,
 ) -> Result<Vec<Budget>, QueryError> {
     let (own, caller, all) = (
         call.user()?.principal()?,
         call.context.caller,
         Budget::all(records, dataset)?,
     );
-    let mut found = match (caller.is_confined, Budget::of_tenant(&all, &own.tenant)) {
-        (false, _) => Vec::from_iter(
+    let sees_all = caller.has_duty(Duty::Budget, Some(graph));
+    let mut found = match (sees_all, Budget::of_tenant(&all, &own.tenant)) {
+        (true, _) => Vec::from_iter(
             all.iter()
                 .filter(|it| it.scope == Scope::Tenant || *it.holder == *EVERY_ANALYST)
                 .cloned(),
         ),
-        (true, Some(of_tenant)) => vec![of_tenant],
-        (true, None) => return Ok(Vec::new()),
+        (false, Some(of_tenant)) => vec![of_tenant],
+        (false, None) => return Ok(Vec::new()),
     };
     let mut analysts = BTreeMap::new();
-    if caller.is_auditor {
+    if caller.is_auditor || sees_all {
         let text = "MATCH (s:PrivacySpend {dataset: $dataset}) RETURN DISTINCT {id: s.analyst, name: s.analystName, tenant: s.tenant}";
         let spenders = records.run(text, [("dataset", Value::String(Arc::clone(dataset)))])?;
         let spenders = spenders
             .iter()
-            .filter(|spender| !caller.is_confined || spender.text("tenant") == own.tenant);
+            .filter(|spender| sees_all || spender.text("tenant") == own.tenant);
         analysts.extend(spenders.map(|spender| (spender.text("id"), spender.text("name"))));
     }
-    if caller.is_confined {
+    if !sees_all {
         analysts.insert(own.id, own.name);
     } else {
         let named = all

@@ -67,8 +67,11 @@ pub const CUSTODY_FORMAT: u32 = 9;
 /// The same where the data has aliases or graphs on standby, which older programs would ignore.
 pub const ALIAS_FORMAT: u32 = 10;
 
+/// The format of a graph `system` that grants a separate duty, or has an offer whose secret is kept outside of it.
+pub const GUARD_FORMAT: u32 = 11;
+
 /// The newest store format that this program reads.
-pub const NEWEST_FORMAT: u32 = ALIAS_FORMAT;
+pub const NEWEST_FORMAT: u32 = GUARD_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
