@@ -16,18 +16,20 @@ mod offering;
 mod opening;
 mod quota;
 mod run;
+mod secrets;
 mod service;
 mod sets;
 mod source;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
 use retrograph_extension::Outdated;
-use retrograph_extension::{Extension, GraphChange, JobKind, Registry};
+use retrograph_extension::{Extension, GraphChange, JobKind, Registry, Schedule};
 use retrograph_extension::{Fate, SystemRecord as _};
 use retrograph_graph::value::Value;
 use retrograph_psi::{Planner, PlannerSettings, PsiError, Signed, Statement};
@@ -40,6 +42,7 @@ const FLAG: &str = "psi";
 struct Partners {
     planner: Arc<Planner>,
     sets: sets::WarmSets,
+    secrets: secrets::Secrets,
     /// The number of open runs of each tenant.
     open: Mutex<HashMap<Arc<str>, usize>>,
     counts: metrics::Counts,
@@ -58,6 +61,7 @@ impl Extension for Feature {
         let partners = Arc::new(Partners {
             planner: Planner::new(self.planner.clone()),
             sets: sets::WarmSets::default(),
+            secrets: secrets::Secrets::new(registry.database(), registry.members()),
             open: Mutex::default(),
             counts: metrics::Counts::default(),
             jobs: registry.job_kind("psi"),
@@ -86,10 +90,44 @@ impl Extension for Feature {
             checklist::entries(has_tls),
         ];
         registry.procedures_for_users(entries.into_iter().flatten());
+        look_after_secrets(registry, &partners)?;
         service::register(registry, Arc::clone(&partners));
         registry.metrics(move |_, out| partners.counts.write(out));
         Ok(())
     }
+}
+
+/// Keeps the secrets on this member in step with the offers, and answers the other members.
+fn look_after_secrets(
+    registry: &mut Registry<'_>,
+    partners: &Arc<Partners>,
+) -> std::io::Result<()> {
+    let [fetching, settling, keeping] = [(); 3].map(|()| Arc::clone(partners));
+    let weak = Arc::downgrade(registry.database());
+    let database = move || weak.upgrade().ok_or("this member is stopping");
+    let of_members = database.clone();
+    registry.answer(secrets::FETCH, move |member, revision| {
+        let members = of_members()?.members().map_err(|error| chain(&error))?;
+        let revision = str::from_utf8(revision)
+            .ok()
+            .filter(|_| members.iter().any(|it| it.id.0 == member));
+        let secret = revision.and_then(|revision| fetching.secrets.read(revision));
+        Ok(secret
+            .ok_or("this member has no such secret for you")?
+            .to_vec())
+    });
+    registry.answer(secrets::SETTLE, move |_, _| {
+        let database = database()?;
+        database
+            .catch_up(database.system_graph())
+            .map_err(|error| chain(&error))?;
+        settling.secrets.settle(&database).map(|()| Vec::new())
+    });
+    let schedule = Schedule::every("psi-secrets", Duration::from_secs(5))
+        .warns("the secrets of PSI offers are not up to date");
+    registry.task(schedule, move |database, _| {
+        keeping.secrets.settle(database)
+    })
 }
 
 fn failure(code: ErrorCode, message: impl Into<String>) -> QueryError {

@@ -19,8 +19,8 @@ record! {
         "name" => name: Arc<str>,
         /// It changes whenever the offer is made again.
         "revision" => revision: Arc<str>,
-        /// The seed of all its keys.
-        "secret" => secret: [u8; 32],
+        /// The [secret](crate::secrets) of an offer that was stored in a format before 11.
+        "secret" => secret: Option<[u8; 32]>,
         /// The incarnation of `system` in which the offer was made.
         "incarnation" => incarnation: u64,
         "graph" => graph: Arc<str>,

@@ -7,9 +7,10 @@ use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
+use retrograph_graph::rows::meta::GUARD_FORMAT;
 use retrograph_graph::value::{Map, Value};
 use retrograph_identity::period::PERIODS;
-use retrograph_identity::{Call, Entry, ForUsers};
+use retrograph_identity::{Call, Entry, ForUsers, Records};
 use retrograph_keys::VerifierKey;
 use retrograph_psi::{Mode, Rule, is_offer_name};
 use retrograph_server::{Field, SystemRecord};
@@ -55,7 +56,7 @@ pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
         "psi.withdraw",
         "Removes an offer, and ends its runs. Their records stay.",
     );
-    let partners = Arc::clone(partners);
+    let (making, partners) = (Arc::clone(partners), Arc::clone(partners));
     let withdraw = withdraw.takes("name", Type::String).does(move |call| {
         let name = call.arguments.text(0)?;
         call.directory.change_records(
@@ -67,12 +68,17 @@ pub(crate) fn entries(partners: &Arc<Partners>) -> Vec<Entry> {
             },
         )?;
         partners.sets.forget(&name);
+        partners.secrets.spread(call.directory.database());
         Ok(())
     });
-    vec![offer.does(make), withdraw, list()]
+    vec![
+        offer.does(move |call| make(&making, call)),
+        withdraw,
+        list(),
+    ]
 }
 
-fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
+fn make(partners: &Partners, call: &Call<'_, '_>) -> Result<(), QueryError> {
     let (name, graph, options) = (
         call.arguments.text(0)?,
         call.arguments.text(1)?,
@@ -111,7 +117,7 @@ fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
     let offer = Offer {
         name: name.as_str().into(),
         revision: hex::encode(rand::random::<[u8; 8]>()).into(),
-        secret: rand::random(),
+        secret: None,
         incarnation: directory.incarnation(),
         graph: graph.as_str().into(),
         group,
@@ -149,14 +155,23 @@ fn make(call: &Call<'_, '_>) -> Result<(), QueryError> {
     // The owner learns now that the query is wrong, and not from the partner.
     Source::of(directory, offer.clone())?.read(directory, None, (call.context.ending)().cancel)?;
     let activity = format!("make the PSI offer `{name}` on graph `{graph}` to tenant `{partner}`");
-    directory.change_records(&call.actor(), &activity, |records| {
+    database
+        .require_system_format(GUARD_FORMAT)
+        .map_err(|error| refused(chain(&error)))?;
+    let save = |records: &Records<'_>| {
         let mut offer = offer.clone();
         // An offer that is made again keeps what its partner has used.
         if let Some(old) = Offer::find(records, &name)? {
             (offer.used, offer.used_since, offer.created) = (old.used, old.used_since, old.created);
         }
         offer.save(records)
+    };
+    partners.secrets.create(&offer.revision, || {
+        directory
+            .change_records(&call.actor(), &activity, save)
+            .map(drop)
     })?;
+    partners.secrets.spread(database);
     Ok(())
 }
 

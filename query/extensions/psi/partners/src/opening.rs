@@ -116,7 +116,12 @@ impl Partners {
         // This spares the work on the set. The check that counts is made with the reservation.
         Quota::of(&source.offer, MachineClock.now()).check(asked.elements - paid)?;
 
-        let key = derive_key(&source, asked, started)?;
+        let key = derive_key(
+            &self.secrets.of(directory.database(), &source.offer)?,
+            &source,
+            asked,
+            started,
+        )?;
         let pace = Pace {
             planner: &self.planner,
             requester: &directory.requester(user)?,
@@ -287,13 +292,17 @@ fn check_resumption(
     }
 }
 
-fn derive_key(source: &Source, asked: &Question, started: SystemTime) -> Result<Key, QueryError> {
-    let secret = source.offer.secret;
+fn derive_key(
+    secret: &[u8; 32],
+    source: &Source,
+    asked: &Question,
+    started: SystemTime,
+) -> Result<Key, QueryError> {
     let key = match asked.mode {
-        Mode::Count => count::Key::derive(&secret, asked.run.as_bytes()).map(Key::Count),
+        Mode::Count => count::Key::derive(secret, asked.run.as_bytes()).map(Key::Count),
         Mode::Lookup | Mode::Stream => {
             let info = format!("{} {}", source.offer.epoch(started), source.rights);
-            lookup::Key::derive(&secret, info.as_bytes()).map(Key::Lookup)
+            lookup::Key::derive(secret, info.as_bytes()).map(Key::Lookup)
         }
     };
     key.map_err(invalid)
