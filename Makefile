@@ -28,7 +28,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
@@ -197,6 +197,10 @@ jobs: test-programs #> Start a job of each kind on three members, and find and c
 .PHONY: copies
 copies: test-programs #> Take every kind of record and every denial through forks, restores, releases, renames and drops
 	$(call pytest,tests/copies)
+
+.PHONY: audit
+audit: test-programs #> Grant each duty alone, change everything after an audited period, and look where secrets stay
+	$(call pytest,tests/audit)
 
 .PHONY: gds
 gds: test-programs #> Compare gds.* through its Python client with NetworkX, and read files over HTTPS

@@ -65,8 +65,24 @@ pub trait Conversation {
         printer: &mut Printer<'_>,
     ) -> Result<Ran, Failure>;
 
-    /// The first row of a statement, or nothing. Errors call the statement by `name`.
-    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure>;
+    /// Hands over the rows of a statement as they come, for as long as `each` returns true. They must not hold elements. Errors call
+    /// the statement by `name`.
+    fn each_row(
+        &self,
+        text: &str,
+        name: &str,
+        each: &mut dyn FnMut(Vec<Value>) -> bool,
+    ) -> Result<(), Failure>;
+
+    /// The first row of a statement, or nothing.
+    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
+        let mut first = Vec::new();
+        self.each_row(text, name, &mut |row| {
+            first = row;
+            false
+        })?;
+        Ok(first)
+    }
 
     /// The value of an expression. It must not hold elements, which belong to one moment.
     fn evaluate(&self, expression: &str) -> Result<Value, Failure>;

@@ -201,13 +201,12 @@ pub fn use_graph_of(
 /// A receipt that the graph keeps.
 pub fn fetch(session: &mut dyn Conversation, id: Value) -> Result<Option<Proof>, Failure> {
     session.parameters_mut().insert("id".to_owned(), id);
-    let asked = "CALL graph.receipt($id) YIELD receipt, opening RETURN [receipt, opening]";
-    let found = rows(session, asked)?;
+    let row = session.first_row("CALL graph.receipt($id)", "statement")?;
     let bytes = |value: Option<&Value>| match value {
         Some(Value::Bytes(bytes)) => bytes.to_vec(),
         _ => Vec::new(),
     };
-    Ok(found.first().map(|row| Proof {
+    Ok((!row.is_empty()).then(|| Proof {
         receipt: bytes(row.first()),
         opening: bytes(row.get(1)),
     }))

@@ -1,5 +1,7 @@
 //! Statements that tell what was changed, by whom: for `retrograph log`, `diff` and `blame`, and for the shell.
 
+use retrograph_graph::value::Value;
+
 use crate::moment::{format_instant, parse_instant};
 
 /// A moment as `graph.diff` takes it: the number of a version, or an instant.
@@ -49,6 +51,11 @@ impl Point {
     /// As statements name it.
     pub fn text(&self) -> &str {
         &self.0
+    }
+
+    /// One that is an instant, as a parameter.
+    pub fn instant(&self) -> Value {
+        self.0.trim_matches('\'').into()
     }
 }
 

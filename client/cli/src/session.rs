@@ -217,10 +217,14 @@ impl Conversation for Session {
         })
     }
 
-    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
-        let mut first = FirstRow(Vec::new());
-        self.run_to(text, Origin { script: text, name }, &mut first)?;
-        Ok(first.0)
+    fn each_row(
+        &self,
+        text: &str,
+        name: &str,
+        each: &mut dyn FnMut(Vec<Value>) -> bool,
+    ) -> Result<(), Failure> {
+        self.run_to(text, Origin { script: text, name }, &mut EachRow(each))
+            .map(drop)
     }
 
     fn evaluate(&self, expression: &str) -> Result<Value, Failure> {
@@ -292,17 +296,19 @@ impl RowSink for Discard {
     }
 }
 
-/// Keeps the first row.
-struct FirstRow(Vec<Value>);
+/// Hands rows to a function for as long as it returns true.
+struct EachRow<'e>(&'e mut dyn FnMut(Vec<Value>) -> bool);
 
-impl RowSink for FirstRow {
+impl RowSink for EachRow<'_> {
     fn columns(&mut self, _: &[Arc<str>]) -> Result<(), QueryError> {
         Ok(())
     }
 
     fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
-        self.0 = row.to_vec();
-        Ok(Control::Stop)
+        Ok(match (self.0)(row.to_vec()) {
+            true => Control::Continue,
+            false => Control::Stop,
+        })
     }
 }
 

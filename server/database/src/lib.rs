@@ -81,10 +81,11 @@ pub use keyring::{
 };
 pub use objections::{GraphChange, Objection};
 pub use receipts::{
-    Difference, KeptOpening, Receipt, ReceiptError, ReceiptPolicy, RecordedRequest, Replay,
-    ReplayError, Scope, Traffic, Verdict, Wanted, Withheld, check_openings, is_time_observed,
-    is_uncommitted, keep_records, ledger_name, policies_in_force, read_parameters,
-    recorded_signing_keys, spend_of, write_output, write_parameters,
+    Attribution, AuditEntry, Difference, Gap, INVENTORY_TITLE, InventoryLine, InventoryScope,
+    KeptOpening, Receipt, ReceiptError, ReceiptPolicy, RecordedRequest, Replay, ReplayError, Scope,
+    Spending, Traffic, Verdict, Wanted, Withheld, check_openings, is_time_observed, is_uncommitted,
+    keep_records, ledger_name, policies_in_force, read_parameters, recorded_signing_keys, spend_of,
+    write_output, write_parameters,
 };
 pub use registry::Relative;
 pub use registry::policies::{StoredPolicy, StoredPrivilege};

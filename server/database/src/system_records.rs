@@ -203,6 +203,19 @@ impl Database {
         })
     }
 
+    /// The records that a query finds in all versions of `system`. Each of its rows has to be a map.
+    pub(crate) fn record_history(&self, query: &str) -> Result<Vec<Record>, QueryError> {
+        let (text, mut found) = (format!("FOR SYSTEM_TIME ALL {query}"), Collected::default());
+        self.engine.run(
+            self.system.graph(),
+            &text,
+            &Parameters::new(),
+            &RunOptions::default(),
+            &mut found,
+        )?;
+        Ok(found.0)
+    }
+
     /// A transaction on `system` in which a change is tried out. It is never committed.
     ///
     /// # Errors

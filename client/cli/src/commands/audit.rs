@@ -1,42 +1,40 @@
 //! `retrograph audit`: what the receipts of a graph tell.
 
+mod pack;
+mod report;
 #[cfg(feature = "privacy")]
 mod spending;
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
+use retrograph_errors::ErrorCode;
 use retrograph_graph::value::Value;
 
-use crate::conversation::Conversation;
-use crate::evidence::{fetch, write};
+use self::pack::NewPack;
+use self::report::{Part, Report};
 use crate::failure::Failure;
 use crate::options::{PeriodArguments, ServerArguments};
 use crate::output::Format;
-use crate::past::{Point, bounds, literal};
-use crate::query::{QueryArguments, rows};
+use crate::past::Point;
+use crate::query::{self, QueryArguments};
 use crate::remote::Place;
-use crate::{query, terminal};
-
-/// How others check what is exported.
-const HOW_TO_CHECK: &str = include_str!("how_to_check.txt");
 
 /// `retrograph audit`
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: retrograph audit harbor --month 2026-01 --export january\n\n\
-    The report has a line for each user and purpose. An export is a folder of receipts with the key that signed them, \
-    which others check without Retrograph; it says how."
+    The report has a line for each user and purpose, and names the periods that were not fully recorded. An export is a \
+    folder of receipts with a signed inventory, from which --pack rebuilds the report without a server."
 )]
 pub struct AuditArguments {
-    /// The graph
+    /// The graph, by the name or the alias that it had in the period. It may have been dropped
     #[arg(required_unless_present = "pack")]
     pub graph: Option<String>,
-    /// Rebuild the spending of privacy budgets from a folder that --export has written, without a server
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["graph", "from", "to", "month", "user", "tenant", "purpose", "export"])]
+    /// Verify a folder that --export has written, and rebuild its report without a server
+    #[arg(long, value_name = "DIR", requires = "log_key", conflicts_with_all = ["graph", "from", "to", "month", "user", "tenant", "purpose", "export"])]
     pub pack: Option<PathBuf>,
-    /// The public key that the receipts of the pack must be signed with [default: signing.pub of the pack]
+    /// The file with the public keys that are trusted, one a line. It must not come from the pack
     #[arg(long, value_name = "FILE", requires = "pack")]
     pub log_key: Option<PathBuf>,
     #[command(flatten)]
@@ -56,6 +54,9 @@ pub struct AuditArguments {
     /// Write the receipts into a new folder, too
     #[arg(long, value_name = "DIR")]
     pub export: Option<PathBuf>,
+    /// Print only this part of the report [default: answers, and with --pack the spending too; as JSON or CSV, a pack's spending alone]
+    #[arg(long, value_enum, value_name = "PART")]
+    pub report: Option<Part>,
     /// How the report is printed
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub output: Format,
@@ -65,101 +66,85 @@ pub struct AuditArguments {
 
 /// `retrograph audit`
 pub fn audit(place: &Place, arguments: AuditArguments) -> Result<(), Failure> {
-    let AuditArguments {
-        graph,
-        pack,
-        log_key,
-        period,
-        month,
-        user,
-        tenant,
-        purpose,
-        export,
-        output,
-        server: _,
-    } = arguments;
-    if let Some(pack) = pack {
-        return with_feature!(
-            "privacy",
-            spending::report(&pack, log_key.as_deref(), output)
-        );
-    }
-    let graph = graph.unwrap_or_default();
-    let bounds = match &month {
-        Some([from, to]) => format!("{}, {}", from.text(), to.text()),
-        None => bounds([&period.from, &period.to]),
-    };
-    let wanted = [("user", user), ("tenant", tenant), ("purpose", purpose)];
-    let wanted = wanted
-        .into_iter()
-        .filter_map(|(name, wanted)| Some(format!(" AND {name} = {}", literal(&wanted?))));
-    // The queries of the audit may leave receipts, which are not a part of it.
-    let mut session = query::begin(place, &QueryArguments::default())?;
-    session.use_graph(&graph)?;
-    let last =
-        format!("CALL graph.receipts({bounds}) YIELD answeredAt RETURN toString(max(answeredAt))");
-    let is_earlier = match rows(&*session, &last)?.first().and_then(|row| row.first()) {
-        Some(Value::String(last)) => format!("answeredAt <= datetime({})", literal(last)),
-        _ => "false".to_owned(),
-    };
-    let found = format!(
-        "CALL graph.receipts({bounds}) YIELD id, user, tenant, purpose, rows, complete, answeredAt \
-         WHERE {is_earlier}{}",
-        wanted.collect::<String>()
-    );
-    if let Some(folder) = export {
-        export_to(&mut *session, &found, &folder)?;
-    }
-    // The report opens the data directory itself.
-    drop(session);
-    let report = format!(
-        "{found} RETURN user, purpose, count(*) AS answers, sum(rows) AS rows, \
-         sum(CASE WHEN complete THEN 0 ELSE 1 END) AS endedEarly, \
-         min(answeredAt) AS first, max(answeredAt) AS last ORDER BY user, purpose"
-    );
-    let query = QueryArguments {
-        graph: Some(graph.clone()),
-        text: Some(report),
-        output,
-        ..QueryArguments::default()
-    };
-    query::run(place, query)?;
-    let mut session = query::begin(place, &QueryArguments::default())?;
-    session.use_graph(&graph)?;
-    let gaps = format!(
-        "CALL graph.receipts({bounds}) YIELD run, number, answeredAt WHERE {is_earlier} \
-         WITH run, max(number) - min(number) + 1 - count(*) AS missing RETURN sum(missing)"
-    );
-    match rows(&*session, &gaps)?.first().and_then(|row| row.first()) {
-        Some(Value::Int(0)) => {}
-        Some(Value::Int(missing)) => terminal::remark(&format!(
-            "{missing} numbers are missing between the first and the last receipt of the period: answers that could \
-             not be stated, or that you may not see"
-        )),
-        _ => return Err(Failure::new("the receipts cannot be counted")),
-    }
-    Ok(())
+    let (report, usual): (_, &[Part]) =
+        match arguments.pack.as_ref().zip(arguments.log_key.as_ref()) {
+            Some((pack, key)) if arguments.output == Format::Table => {
+                (pack::verify(pack, key)?, &[Part::Answers, Part::Spending])
+            }
+            Some((pack, key)) => (pack::verify(pack, key)?, &[Part::Spending]),
+            None => (ask(place, &arguments)?, &[Part::Answers]),
+        };
+    report.print(
+        arguments
+            .report
+            .as_ref()
+            .map_or(usual, std::slice::from_ref),
+        arguments.output,
+    )
 }
 
-/// Writes receipts into a new folder, with the key that signed them.
-fn export_to(session: &mut dyn Conversation, found: &str, folder: &Path) -> Result<(), Failure> {
-    let failed = |error| Failure::new(format!("cannot write {}: {error}", folder.display()));
-    fs::create_dir(folder).map_err(failed)?;
-    let ids = rows(session, &format!("{found} RETURN id"))?;
-    let count = ids.len();
-    for id in ids.into_iter().flatten() {
-        let Value::String(name) = &id else { continue };
-        let path = folder.join(format!("{name}.cose"));
-        if let Some(proof) = fetch(session, id)? {
-            write(&path, &proof)?;
+/// Has the database list the audit trail, and exports it if that is wanted.
+fn ask(place: &Place, arguments: &AuditArguments) -> Result<Report, Failure> {
+    let graph = arguments.graph.as_deref().unwrap_or_default();
+    let mut session = query::begin(place, &QueryArguments::default())?;
+    // The statement goes to a member that holds the graph. The trail of a dropped graph is in `system`.
+    let missing = session.use_graph(graph).err();
+    if missing.is_some() {
+        session.use_graph("system")?;
+    }
+    let options = options(arguments);
+    session.parameters_mut().extend([
+        ("graph".to_owned(), graph.into()),
+        ("options".to_owned(), options),
+    ]);
+    let mut pack = arguments
+        .export
+        .as_deref()
+        .map(NewPack::create)
+        .transpose()?;
+    let (mut report, mut taken) = (Report::default(), Ok(()));
+    let listed = session.each_row(
+        "CALL audit.inventory($graph, $options)",
+        "statement",
+        &mut |row| {
+            taken = match (&row[..], &mut pack) {
+                ([Value::String(line), _], Some(pack)) => {
+                    report.add(line).and_then(|_| pack.add(line))
+                }
+                ([Value::String(line), _], None) => report.add(line).map(drop),
+                ([_, Value::String(note)], Some(pack)) => {
+                    pack.sign(note);
+                    Ok(())
+                }
+                _ => Err(Failure::new("the inventory has a row that is no line")),
+            };
+            taken.is_ok()
+        },
+    );
+    match (listed, missing) {
+        (Err(failure), Some(missing)) if failure.error_code == Some(ErrorCode::GraphNotFound) => {
+            return Err(missing);
         }
+        (listed, _) => listed.and(taken)?,
     }
-    let keys = rows(session, "CALL graph.receiptKey() YIELD key RETURN key")?;
-    if let Some(Value::String(key)) = keys.first().and_then(|row| row.first()) {
-        fs::write(folder.join("signing.pub"), format!("{key}\n")).map_err(failed)?;
-    }
-    fs::write(folder.join("README.txt"), HOW_TO_CHECK).map_err(failed)?;
-    let count = terminal::count(count as u64, "receipt");
-    terminal::remark(&format!("wrote {count} to {}", folder.display()));
-    Ok(())
+    pack.map_or(Ok(()), |pack| pack.finish(&mut *session))?;
+    Ok(report)
+}
+
+/// The options of `audit.inventory`.
+fn options(arguments: &AuditArguments) -> Value {
+    let [from, to] = match &arguments.month {
+        Some(month) => month.each_ref().map(Some),
+        None => [arguments.period.from.as_ref(), arguments.period.to.as_ref()],
+    };
+    let instant = |point: Option<&Point>| point.map_or(Value::Null, Point::instant);
+    let text = |text: &Option<String>| text.as_deref().map_or(Value::Null, Value::from);
+    Value::map([
+        ("from", instant(from)),
+        ("to", instant(to)),
+        ("user", text(&arguments.user)),
+        ("tenant", text(&arguments.tenant)),
+        ("purpose", text(&arguments.purpose)),
+        ("signed", Value::Bool(arguments.export.is_some())),
+    ])
 }

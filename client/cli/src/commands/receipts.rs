@@ -142,8 +142,7 @@ pub fn run(place: &Place, action: ReceiptsAction) -> Result<(), Failure> {
         } => QueryArguments {
             graph: Some(graph),
             text: Some(format!(
-                "CALL graph.receipts({}) YIELD id, answeredAt, user, purpose, version, rows, query \
-                 RETURN id, answeredAt, user, purpose, version, rows, query",
+                "CALL graph.receipts({}) YIELD id, answeredAt, user, purpose, version, rows, query",
                 bounds([&period.from, &period.to])
             )),
             output,

@@ -400,11 +400,18 @@ impl Conversation for Remote {
         })
     }
 
-    fn first_row(&self, text: &str, name: &str) -> Result<Vec<Value>, Failure> {
-        let mut first = Vec::new();
+    fn each_row(
+        &self,
+        text: &str,
+        name: &str,
+        each: &mut dyn FnMut(Vec<Value>) -> bool,
+    ) -> Result<(), Failure> {
         let row = |row: Vec<retrograph_client::Value>| {
-            first = row;
-            Ok(false)
+            Ok(each(
+                row.into_iter()
+                    .map(values::received)
+                    .collect::<Result<_, _>>()?,
+            ))
         };
         self.run_to(text, |_| {}, row)?
             .map_err(|stopped| match stopped {
@@ -413,8 +420,7 @@ impl Conversation for Remote {
                 }
                 Stopped::Interrupted => stopped.into(),
             })?;
-        let values: Result<_, _> = first.into_iter().map(values::received).collect();
-        values.map_err(|error| failure(&error))
+        Ok(())
     }
 
     fn evaluate(&self, expression: &str) -> Result<Value, Failure> {

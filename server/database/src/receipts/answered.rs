@@ -14,10 +14,11 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_receipt::{Opening, Place, Plan, ReceiptId, RowOrder, Secret, Statement};
 
 use super::ReceiptError;
+use super::attribution::Attribution;
 use super::keys::NAME;
 use super::outbox::Unsent;
 use super::rows::Rows;
-use super::sealed::Sealing;
+use super::sealed::{Sealing, without_text};
 
 /// The longest opening that is kept beside its statement. Whoever asks for a receipt gets any.
 const OPENING_BYTES_MAX: usize = 1 << 20;
@@ -81,6 +82,13 @@ impl Default for Numbers {
 }
 
 impl Numbers {
+    /// Uses up a number for an answer that gets no statement.
+    pub fn skip(&self, graph: &Graph) {
+        if let Some(identity) = graph.identity() {
+            *self.given.lock().numbers.entry(identity.graph).or_default() += 1;
+        }
+    }
+
     pub fn number(&self, answered: Answered) -> Result<Numbered, ReceiptError> {
         let graph = &answered.asked.graph;
         let identity = graph.identity().ok_or(ReceiptError::NoVersion)?;
@@ -135,19 +143,19 @@ impl Numbered {
     /// The statement as the log takes it.
     pub fn into_unsent(self) -> Unsent {
         let (statement, opening) = self.statement();
-        unsent(&self.answered.asked, &statement, opening)
+        unsent(&self.answered.asked, &statement, &opening)
     }
 
     /// The same, and as whoever asked gets it.
     pub fn into_both(self) -> (Unsent, Made) {
         let (statement, opening) = self.statement();
         (
-            unsent(&self.answered.asked, &statement, opening.clone()),
-            (statement, opening),
+            unsent(&self.answered.asked, &statement, &opening),
+            (statement, opening.encode()),
         )
     }
 
-    fn statement(&self) -> Made {
+    fn statement(&self) -> (Statement, Opening) {
         let (answered, asked) = (&self.answered, &self.answered.asked);
         let answer = answered.rows.root(&asked.secret, answered.order);
         let opening = Opening {
@@ -176,20 +184,24 @@ impl Numbered {
             place: Some(self.place),
             commitments: opening.commitments(),
         };
-        (statement, opening.encode())
+        (statement, opening)
     }
 }
 
-fn unsent(asked: &Asked, statement: &Statement, opening: Vec<u8>) -> Unsent {
-    let is_kept = opening.len() <= OPENING_BYTES_MAX;
+fn unsent(asked: &Asked, statement: &Statement, opening: &Opening) -> Unsent {
+    let bytes = opening.encode();
     Unsent {
         graph: Arc::clone(&asked.graph),
         id: statement.id.0,
         public: statement.encode(),
         private: match &asked.sealing {
-            _ if !is_kept => Vec::new(),
-            Some(sealing) => sealing.seal(&asked.graph, statement, &asked.principal, &opening),
-            None => opening,
+            _ if bytes.len() > OPENING_BYTES_MAX => {
+                without_text(statement, Attribution::of(opening))
+            }
+            Some(sealing) => {
+                sealing.seal(&asked.graph, statement, Attribution::of(opening), &bytes)
+            }
+            None => bytes,
         },
     }
 }

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
+use retrograph_engine::{Effect, Needs, Right};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_keys::{KeyStatement, SignedNote};
@@ -16,7 +16,10 @@ use crate::procedures::{is_true, procedure, text};
 pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 5] {
     let key = listing(
         database,
-        ("graph.receiptKey", Needs::READ),
+        (
+            "graph.receiptKey",
+            Needs::new(Right::Receipts, Effect::None),
+        ),
         "The public key that signs receipts here. Who checks them should have it on another way, too.",
         &[],
         0,
@@ -29,7 +32,10 @@ pub(super) fn procedures(database: &Arc<Database>) -> [Procedure; 5] {
     );
     let keys = listing(
         database,
-        ("graph.receiptKeys", Needs::READ),
+        (
+            "graph.receiptKeys",
+            Needs::new(Right::Receipts, Effect::None),
+        ),
         "The public keys of all members, former ones included. A receipt is signed by the member that answered.",
         &[],
         0,

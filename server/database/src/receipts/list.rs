@@ -5,24 +5,21 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::functions::{CallContext, Procedure, Rows, instant_named, instant_utc};
+use retrograph_engine::functions::{CallContext, Procedure, Rows, instant_utc};
 use retrograph_engine::types::Type;
-use retrograph_engine::{Effect, Needs, QueryError, Right, RuntimeError};
-use retrograph_errors::chain;
-use retrograph_graph::ids::SystemTime;
+use retrograph_engine::{Effect, Needs, QueryError, Right, Shape};
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Plan, Statement};
 
 use super::KeptOpening;
+use super::attribution::given_parameters;
+use super::audit::{AuditEntry, People, Period};
 use super::policies_in_force;
-use super::procedures::{int, listing, sees_all, unreadable};
+use super::procedures::{int, listing, unreadable};
 use super::procedures::{ledger_of, refuse_restricted_auditor};
-use super::records::LAST_RECEIPT;
 use super::releases::Release;
-use super::start_of_id;
-use super::values::read_parameters;
+use super::sight::Sight;
 use crate::database::Database;
-use crate::registry;
 
 /// A portion ends once its rows have so many bytes.
 const PORTION_BYTES: usize = 4 << 20;
@@ -30,9 +27,12 @@ const PORTION_BYTES: usize = 4 << 20;
 pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        ("graph.receipts", Needs::new(Right::Read, Effect::Record)),
+        (
+            "graph.receipts",
+            Needs::new(Right::Receipts, Effect::Record),
+        ),
         "The receipts of this graph, oldest first: of all answers, or of those given from one instant up to another. Who \
-         may not audit sees those of their own queries.",
+         may not audit sees those of their own queries. Users have the name and the tenant that they had at the time.",
         &[("from", Type::Any), ("to", Type::Any)],
         0,
         &[
@@ -50,6 +50,8 @@ pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
             ("run", Type::String),
             ("number", Type::Integer),
             ("policies", Type::List(Box::new(Type::String))),
+            ("onBehalfOf", Type::String),
+            ("refused", Type::Boolean),
         ],
         Box::new(|database, context, arguments, sink| {
             let mut list = List::of(database, context, arguments)?;
@@ -64,6 +66,7 @@ pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
 struct List {
     database: Arc<Database>,
     arguments: Vec<Value>,
+    people: People,
     /// The first and the last id that are still to be read.
     left: Option<[[u8; 16]; 2]>,
 }
@@ -75,19 +78,13 @@ impl List {
         arguments: &[Value],
     ) -> Result<Self, QueryError> {
         refuse_restricted_auditor(context)?;
-        let mut bounds = [[0; 16], [0xff; 16]];
-        for (at, bound) in bounds.iter_mut().enumerate() {
-            if let Some(time) = instant(arguments.get(at))? {
-                bound[8..].fill(0);
-                bound[..8].copy_from_slice(&start_of_id(time.0));
-            }
-        }
-        let bounds = bounds.map(|bound| bound.min(LAST_RECEIPT));
+        let bounds = Period::of(arguments)?.ids();
         // With the answers that are given meanwhile it might never end.
         let last = ledger_of(database, context)?.last_statement(bounds)?;
         Ok(Self {
             database: Arc::clone(database),
             arguments: arguments.to_vec(),
+            people: People::read(database)?,
             left: last.map(|last| [bounds[0], last]),
         })
     }
@@ -98,18 +95,11 @@ impl List {
         let Some([first, last]) = self.left.take() else {
             return Ok(rows);
         };
-        let system = self.database.system.graph();
-        let failed = |error| RuntimeError::argument(chain(&error));
-        let users = registry::users(system).map_err(failed)?;
-        let tenants = registry::tenants(system).map_err(failed)?;
-        let name = |actor: &Arc<str>| {
-            (
-                users.get(actor).unwrap_or(actor).clone(),
-                tenants.get(actor).cloned(),
-            )
-        };
         let graph = ledger_of(&self.database, context)?;
-        let own_since = self.database.own_since(&graph).map_err(failed)?;
+        let (own_since, sight) = (
+            self.database.own_since(&graph)?,
+            Sight::of(&self.database, context, &graph)?,
+        );
         let mut release = Release::to(context);
         graph.statements([first, last], |stated| {
             if bytes >= PORTION_BYTES {
@@ -122,11 +112,22 @@ impl List {
                 return Ok(true);
             }
             let opening = KeptOpening::read(&graph, &statement, stated.private)?;
-            if sees_all(context) || opening.principal() == Some(&context.caller.actor) {
-                if let Some(opening) = opening.opening() {
+            let is_whole =
+                matches!(sight, Sight::All) || opening.principal() == Some(&context.caller.actor);
+            if !is_whole && matches!(sight, Sight::Own) {
+                return Ok(true);
+            }
+            let entry = self.people.entry(&statement, opening.attribution());
+            if is_whole || !matches!(&sight, Sight::Tenant(tenant) if !entry.concerns(tenant)) {
+                if let Some(opening) = opening.opening().filter(|_| is_whole) {
                     release.add(statement.id, opening);
                 }
-                let row = row(&statement, opening, name);
+                let row = row(
+                    &statement,
+                    &opening,
+                    entry,
+                    if is_whole { &Sight::All } else { &sight },
+                );
                 bytes += size_of_val(&row[..]) + row.iter().map(Value::heap_bytes).sum::<usize>();
                 rows.push(row);
             }
@@ -151,38 +152,43 @@ impl List {
     }
 }
 
+/// As much of the text of another user's query as a caller may see.
+fn shown_text(text: &str, sight: &Sight) -> String {
+    match (sight, Shape::of(text)) {
+        (Sight::All, _) => text.to_owned(),
+        // The statements of administration name the users and the graphs of all tenants.
+        (Sight::Tenant(_), Shape::Call(procedure)) => format!("CALL {procedure}(?)"),
+        (Sight::Tenant(_), Shape::Unreadable) => "?".to_owned(),
+        _ => retrograph_cypher::redact(text),
+    }
+}
+
+/// The row of a receipt.
 fn row(
     statement: &Statement,
-    opening: KeptOpening,
-    name: impl Fn(&Arc<str>) -> (Arc<str>, Option<Arc<str>>),
+    opening: &KeptOpening,
+    entry: AuditEntry,
+    sight: &Sight,
 ) -> Vec<Value> {
-    let (mut asked, mut rows) = ([const { Value::Null }; 5], Value::Null);
+    let text = |text: Option<Arc<str>>| text.map_or(Value::Null, Value::String);
     let policies = opening.opening().map(policies_in_force).unwrap_or_default();
-    if let KeptOpening::Withheld(principal, _) = &opening {
-        let (name, tenant) = name(principal);
-        (asked[0], asked[1]) = (
-            Value::String(name),
-            tenant.map_or(Value::Null, Value::String),
-        );
-    }
-    if let KeptOpening::Whole(opening) = opening {
-        let mut parameters = read_parameters(&opening.parameters).unwrap_or_default();
-        let stated = super::spend::take_asker(&mut parameters);
-        let parameters = parameters.iter();
-        let parameters = parameters.map(|(name, value)| (name.as_str(), value.clone()));
-        let stored = name(&opening.principal);
-        let (name, tenant) = stated
-            .filter(|_| stored.0 == opening.principal)
-            .unwrap_or(stored);
-        asked = [
-            Value::String(name),
-            tenant.map_or(Value::Null, Value::String),
-            Value::String(opening.text),
-            Value::map(parameters),
-            opening.purpose.map_or(Value::Null, Value::String),
-        ];
-        rows = int(opening.rows);
-    }
+    let query = opening
+        .opening()
+        .map(|opening| shown_text(&opening.text, sight).into());
+    let parameters = opening
+        .opening()
+        .filter(|_| matches!(sight, Sight::All))
+        .map_or(Value::Null, |opening| {
+            let parameters = given_parameters(opening).unwrap_or_default();
+            Value::map(
+                parameters
+                    .iter()
+                    .map(|(name, value)| (name.as_str(), value.clone())),
+            )
+        });
+    let purpose = opening
+        .opening()
+        .map_or(entry.purpose, |opening| opening.purpose.clone());
     let repeats = match statement.plan {
         Plan::Deterministic => "yes",
         Plan::Pinned => "with the same plan",
@@ -195,10 +201,14 @@ fn row(
         ),
         None => (Value::Null, Value::Null),
     };
-    let mut row = vec![Value::string(statement.id.to_string())];
-    row.extend(asked);
-    row.extend([
-        rows,
+    vec![
+        Value::string(entry.id),
+        text(entry.user),
+        text(entry.tenant),
+        text(query),
+        parameters,
+        text(purpose),
+        entry.rows.map_or(Value::Null, int),
         instant_utc(statement.answered_at),
         int(statement.version),
         Value::string(repeats),
@@ -206,13 +216,7 @@ fn row(
         run,
         number,
         Value::List(policies.into_iter().map(Value::String).collect()),
-    ]);
-    row
-}
-
-fn instant(value: Option<&Value>) -> Result<Option<SystemTime>, QueryError> {
-    match value {
-        None | Some(Value::Null) => Ok(None),
-        Some(value) => instant_named(value).map(Some),
-    }
+        text(entry.on_behalf_of),
+        Value::Bool(entry.is_refused),
+    ]
 }

@@ -6,7 +6,10 @@
 //! holds it: it is made when somebody fetches it. A promise is the public part, signed at once, before the ledger has it.
 
 mod answered;
+mod attribution;
+mod audit;
 mod disclosure;
+mod interruptions;
 mod key_procedures;
 mod keys;
 mod ledgers;
@@ -24,6 +27,7 @@ mod releases;
 mod replay;
 mod rows;
 mod sealed;
+mod sight;
 mod signing;
 mod spend;
 mod traffic;
@@ -59,6 +63,8 @@ pub(crate) use records::LAST_SIGNED;
 pub use records::recorded_signing_keys;
 use rows::HashedRows;
 
+pub use attribution::{Attribution, Spending};
+pub use audit::{AuditEntry, Gap, INVENTORY_TITLE, InventoryLine, InventoryScope};
 pub use openings::{KeptOpening, check_openings};
 use pins::{Pins, Trailer};
 pub use pins::{is_time_observed, is_uncommitted, policies_in_force};
@@ -161,8 +167,14 @@ pub enum ReceiptError {
     #[error("the answer is of no version of the graph")]
     NoVersion,
     /// Too many statements wait for the log.
-    #[error("too many answers are waiting to be stated")]
+    #[error("too many answers are waiting to be stated, because a ledger cannot be written")]
     Full,
+    /// The file that tells of waiting statements cannot be written or found.
+    #[error("the data directory cannot be used")]
+    Pending(#[source] std::io::Error),
+    /// The opening would have to be sealed.
+    #[error("the text of the query cannot be kept")]
+    Keyring(#[source] crate::keyring::KeyringError),
     /// A member that has just started may have an older tree than one that it has signed.
     #[error("this member has not caught up since its start: {0}")]
     Behind(String),
@@ -276,7 +288,13 @@ impl Database {
         });
         // Private queries always have receipts, from which an auditor rebuilds the spending.
         let slot = retrograph_cypher::is_private(text).then(SpendSlot::default);
-        if !wants_receipt && !is_drawn && slot.is_none() {
+        // Operators need `system` when no ledger can be written. The missing number shows in the audit.
+        let is_passed_over =
+            is_drawn && Arc::ptr_eq(graph, self.system.graph()) && self.admit(graph).is_err();
+        if is_passed_over {
+            self.receipts.numbers.skip(graph);
+        }
+        if !wants_receipt && (!is_drawn || is_passed_over) && slot.is_none() {
             let summary = scope.run(&self.engine, text, parameters, options, sink)?;
             return Ok((summary, None));
         }
@@ -287,7 +305,7 @@ impl Database {
                 return Err(ReceiptError::Locked(reason).of_query(None));
             }
         }
-        spend::check(parameters)?;
+        attribution::check(parameters)?;
         if slot.is_some() {
             spend::check_size(text, parameters, commit.purpose.as_deref())?;
         }
@@ -296,6 +314,12 @@ impl Database {
             Sealing::of(graph, text, parameters),
             sealed::without_openings(parameters),
         );
+        if is_drawn && sealing.is_some() && !self.is_unconfirmed() {
+            self.keyring()
+                .current()
+                .map_err(|error| ReceiptError::Keyring(error).of_query(None))?;
+        }
+        self.admit(graph).map_err(|error| error.of_query(None))?;
         let recorded = stripped.as_ref().unwrap_or(parameters);
         let options = RunOptions {
             subjects: sealing.as_ref().map(|sealing| Arc::clone(&sealing.trace)),
@@ -306,10 +330,10 @@ impl Database {
         };
         let (secret, horizon, none) = (Secret(rand::random()), graph.horizon(), Parameters::new());
         let spent = || slot.as_ref().and_then(|slot| slot.get());
-        let asked = |parameters| Asked {
+        let asked = |parameters, is_refused| Asked {
             graph: Arc::clone(graph),
             text: text.to_owned(),
-            parameters: spend::parameters_with(parameters, spent(), &options.origin),
+            parameters: attribution::parameters_with(parameters, begun_with, spent(), is_refused),
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
             secret: secret.clone(),
@@ -330,14 +354,20 @@ impl Database {
                     Scope::Within(transaction) => transaction.view(),
                 };
                 let version = spent().map(|spend| spend.version).or(seen.view);
-                let Some(version) = version.or_else(|| has_read.then(latest)) else {
+                let is_refused = matches!(
+                    error.code(),
+                    ErrorCode::Forbidden | ErrorCode::PrivacyBudgetExceeded
+                );
+                let Some(version) =
+                    version.or_else(|| (has_read || is_drawn && is_refused).then(latest))
+                else {
                     return Err(error);
                 };
                 // It may have failed before it came to the subject that its text names.
                 sealing.as_ref().inspect(|sealing| sealing.trace.note_any());
                 let is_secret = Concealed::of(text).is_secret();
                 let answered = Answered {
-                    asked: asked(if is_secret { &none } else { recorded }),
+                    asked: asked(if is_secret { &none } else { recorded }, is_refused),
                     version,
                     time: None,
                     valid_at: None,
@@ -348,7 +378,7 @@ impl Database {
                     order: seen.order,
                     is_complete: false,
                 };
-                if is_required && has_read {
+                if is_required && (has_read || is_refused) {
                     self.state(answered).map_err(|error| error.of_query(None))?;
                 } else {
                     // The failure is what the caller is told.
@@ -415,7 +445,7 @@ impl Database {
             }),
         };
         let answered = Answered {
-            asked: asked(if summary.is_secret { &none } else { recorded }),
+            asked: asked(if summary.is_secret { &none } else { recorded }, false),
             version,
             time: summary.time,
             policy_epoch: summary.restriction.epoch,
@@ -444,7 +474,7 @@ impl Database {
             Wanted::Receipt => self.issue(answered).map(Some),
             Wanted::Promise => self.promise(answered, is_required).map(Some),
             Wanted::Nothing if is_required => self.state(answered).map(|_| None),
-            Wanted::Nothing => self.keep(answered).map(|_| None),
+            Wanted::Nothing => self.keep(answered).map(|()| None),
         };
         let committed = matches!(scope, Scope::Alone(_) if has_written).then_some(version);
         match stated {
@@ -468,8 +498,8 @@ impl Database {
             true => self.state(answered)?,
             false => {
                 let (unsent, made) = self.receipts.numbers.number(answered)?.into_both();
-                let is_taken = self.receipts.outbox.push(unsent)?;
-                is_taken.then_some(made).ok_or(ReceiptError::Full)?
+                self.send_soon(|outbox| outbox.push(unsent))?;
+                made
             }
         };
         let deadline = statement.answered_at.div_euclid(1_000_000) + 1 + PROMISED_SECONDS;
@@ -480,17 +510,45 @@ impl Database {
         })
     }
 
-    /// States an answer now.
+    /// States an answer now. If that fails, it is stated later all the same, because its rows have left.
     fn state(&self, answered: Answered) -> Result<Made, ReceiptError> {
         let (unsent, made) = self.receipts.numbers.number(answered)?.into_both();
-        unsent.graph.state(vec![unsent.stated()])?;
+        if let Err(error) = unsent.graph.state(vec![unsent.stated()]) {
+            self.send_soon(|outbox| outbox.push(unsent))?;
+            return Err(error.into());
+        }
         Ok(made)
     }
 
-    /// Has an answer stated soon; false if too many wait.
-    fn keep(&self, answered: Answered) -> Result<bool, ReceiptError> {
+    /// Refuses a query whose receipt could not be kept.
+    fn admit(&self, graph: &Arc<Graph>) -> Result<(), ReceiptError> {
+        match self.is_read_only() {
+            true => Ok(()),
+            false => self.receipts.outbox.admit(graph, self.path()),
+        }
+    }
+
+    /// Has an answer stated soon.
+    fn keep(&self, answered: Answered) -> Result<(), ReceiptError> {
         let numbered = self.receipts.numbers.number(answered)?;
-        Ok(self.receipts.outbox.push_answer(numbered)?)
+        self.send_soon(|outbox| outbox.push_answer(numbered))
+    }
+
+    /// Puts a statement into the outbox, unless the database is only read and so has no ledger that could take it.
+    fn send_soon(
+        &self,
+        push: impl FnOnce(&Outbox) -> std::io::Result<()>,
+    ) -> Result<(), ReceiptError> {
+        if self.is_read_only() {
+            return Ok(());
+        }
+        push(&self.receipts.outbox)?;
+        // The file that was made when the query was admitted may have gone meanwhile.
+        self.receipts
+            .outbox
+            .pending()
+            .create(self.path())
+            .map_err(ReceiptError::Pending)
     }
 
     /// Waits until what is to be stated soon is, though not for ever.

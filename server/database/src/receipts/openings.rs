@@ -5,6 +5,7 @@ use std::sync::Arc;
 use retrograph_graph::{Graph, GraphError};
 use retrograph_receipt::{Opening, ReceiptId, Statement};
 
+use super::attribution::Attribution;
 use super::records::LAST_RECEIPT;
 use super::replay::ReplayError;
 use super::sealed::{SealedOpening, Withheld};
@@ -14,10 +15,10 @@ use super::sealed::{SealedOpening, Withheld};
 pub enum KeptOpening {
     /// The opening.
     Whole(Opening),
-    /// Nothing, as it was very large.
+    /// Nothing, as it was very large and an earlier release has stated it.
     None,
-    /// Only who asked, as it is sealed and cannot be opened.
-    Withheld(Arc<str>, Withheld),
+    /// Only what an audit needs, as the rest cannot be opened.
+    Withheld(Attribution, Withheld),
 }
 
 impl KeptOpening {
@@ -31,7 +32,12 @@ impl KeptOpening {
             None => Opening::decode(kept),
             Some(sealed) => match sealed.open(graph, statement) {
                 Ok(opened) => Opening::decode(&opened),
-                Err(reason) => return Ok(Self::Withheld(sealed.principal.into(), reason)),
+                Err(reason) => {
+                    return Ok(Self::Withheld(
+                        Attribution::decode(sealed.attribution),
+                        reason,
+                    ));
+                }
             },
         };
         let opening = opening
@@ -55,9 +61,17 @@ impl KeptOpening {
     #[must_use]
     pub const fn principal(&self) -> Option<&Arc<str>> {
         match self {
-            Self::Whole(Opening { principal, .. }) | Self::Withheld(principal, _) => {
-                Some(principal)
-            }
+            Self::Whole(Opening { principal, .. })
+            | Self::Withheld(Attribution { principal, .. }, _) => Some(principal),
+            Self::None => None,
+        }
+    }
+
+    /// What an audit needs, if that is known.
+    pub(super) fn attribution(&self) -> Option<Attribution> {
+        match self {
+            Self::Whole(opening) => Some(Attribution::of(opening)),
+            Self::Withheld(attribution, _) => Some(attribution.clone()),
             Self::None => None,
         }
     }

@@ -1,20 +1,25 @@
 //! Statements that can wait, on their way into the logs of their graphs.
 //!
 //! They are gathered for a moment, and those of a graph are put into its log together, by the member that leads it.
-//! Where that is not possible, they are kept and tried again, and those of other graphs pass them. What the
-//! [queue](super::queue) loses meanwhile shows, as statements are numbered.
+//! Where that is not possible, they are kept and tried again, and those of other graphs pass them. Once too many wait, queries that need
+//! a receipt are refused before they run. So only the end of the process loses any, and [that is recorded](super::interruptions).
 
 use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use retrograph_errors::chain;
+use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::entry::{Entry, Stated};
 use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 
+use super::ReceiptError;
 use super::answered::Numbered;
+use super::interruptions::PendingFile;
 use super::queue::{Queue, Queued};
 use crate::database::Database;
 use crate::health::report;
@@ -33,6 +38,9 @@ const FAILURES_REPORTED: u32 = 5;
 
 /// How long a server that stops waits for them.
 const DRAIN_TIME: Duration = Duration::from_secs(3);
+
+/// From so many bytes on, no more answers are admitted of a graph that cannot be written, and from twice as many on none at all.
+const KEPT_BYTES_MAX: usize = 64 << 20;
 
 /// What is said to have failed.
 const SERVER: &str = "of this server";
@@ -93,6 +101,13 @@ type Forward = dyn Fn(&Arc<Graph>, Vec<u8>) -> Result<(), String> + Send + Sync;
 struct Shared {
     queue: Queue<Item>,
     forward: OnceLock<Box<Forward>>,
+    /// The graphs of which the last round has left statements.
+    stuck: Mutex<Vec<Weak<Graph>>>,
+    /// All that came before this instant is sent.
+    sent_until: AtomicI64,
+    pending: PendingFile,
+    /// Whether the last round has left something, which is lost if no other round follows.
+    has_left: AtomicBool,
 }
 
 impl Default for Shared {
@@ -100,6 +115,10 @@ impl Default for Shared {
         Self {
             queue: Queue::new(PATIENCE),
             forward: OnceLock::new(),
+            stuck: Mutex::default(),
+            sent_until: AtomicI64::default(),
+            pending: PendingFile::default(),
+            has_left: AtomicBool::default(),
         }
     }
 }
@@ -112,20 +131,45 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Takes a statement, which may have to [wait](Queue::push); false if there is no room for it.
-    pub fn push(&self, statement: Unsent) -> std::io::Result<bool> {
+    /// Refuses to take further statements of a graph if too many wait. Those that were admitted are always taken.
+    pub fn check_room(&self, graph: &Arc<Graph>) -> Result<(), ReceiptError> {
+        let bytes = self.shared.queue.bytes();
+        let is_stuck = || {
+            self.shared
+                .stuck
+                .lock()
+                .iter()
+                .any(|stuck| stuck.as_ptr() == Arc::as_ptr(graph))
+        };
+        match bytes >= 2 * KEPT_BYTES_MAX || bytes >= KEPT_BYTES_MAX && is_stuck() {
+            true => Err(ReceiptError::Full),
+            false => Ok(()),
+        }
+    }
+
+    /// Prepares for an answer that is about to leave a data directory's process.
+    pub fn admit(&self, graph: &Arc<Graph>, directory: &Path) -> Result<(), ReceiptError> {
+        self.check_room(graph)?;
+        self.shared
+            .pending
+            .create(directory)
+            .map_err(ReceiptError::Pending)
+    }
+
+    /// Takes a statement, which may have to [wait](Queue::push).
+    pub fn push(&self, statement: Unsent) -> std::io::Result<()> {
         self.push_item(Item::Statement(statement))
     }
 
     /// The same for an answer, of which it makes the statement.
-    pub fn push_answer(&self, answer: Numbered) -> std::io::Result<bool> {
+    pub fn push_answer(&self, answer: Numbered) -> std::io::Result<()> {
         match answer.bytes() <= ANSWER_BYTES_MAX {
             true => self.push_item(Item::Answer(Box::new(answer))),
             false => self.push(answer.into_unsent()),
         }
     }
 
-    fn push_item(&self, statement: Item) -> std::io::Result<bool> {
+    fn push_item(&self, statement: Item) -> std::io::Result<()> {
         {
             let mut thread = self.thread.lock();
             if thread.is_none() {
@@ -135,12 +179,29 @@ impl Outbox {
                 })?);
             }
         }
-        Ok(self.shared.queue.push(statement))
+        self.shared.queue.push(statement);
+        Ok(())
+    }
+
+    pub fn pending(&self) -> &PendingFile {
+        &self.shared.pending
+    }
+
+    /// Shortens the period that would be named if the process ended now.
+    pub fn note_progress(&self) {
+        let now = MachineClock.now().0;
+        self.shared
+            .pending
+            .advance(match self.shared.queue.bytes() {
+                0 => now,
+                _ => self.shared.sent_until.load(Ordering::Relaxed),
+            });
     }
 
     /// Waits until all are sent, though not for ever.
     pub fn drain(&self) {
         self.shared.queue.drain(DRAIN_TIME);
+        self.shared.remove_pending_file();
     }
 }
 
@@ -153,25 +214,38 @@ impl Drop for Outbox {
             // It has nothing to say but that it panicked, which it has said already.
             let _ = thread.join();
         }
+        self.shared.remove_pending_file();
     }
 }
 
 impl Shared {
+    fn remove_pending_file(&self) {
+        self.pending
+            .remove_if(|| self.queue.bytes() == 0 && !self.has_left.load(Ordering::Acquire));
+    }
+
     fn run(&self) {
         let mut failures = 0_u32;
         let pause = |failures| if failures > 0 { PAUSE } else { GATHERED };
         while let Some(taken) = self.queue.begin_round(pause(failures)) {
-            let (mut left, mut failure) = (Vec::new(), None);
+            let (mut left, mut stuck, mut failure, begun) =
+                (Vec::new(), Vec::new(), None, MachineClock.now());
             let made = taken.into_iter().map(Item::into_unsent);
             for mut statements in by_graph(made.inspect(|_| self.queue.note_step())) {
                 if let Err(reason) = self.send(&mut statements) {
                     failure = Some(reason);
+                    stuck.extend(statements.first().map(|first| Arc::downgrade(&first.graph)));
                     left.extend(statements.into_iter().map(Item::Statement));
                 }
             }
             failures = failure.as_ref().map_or(0, |_| failures.saturating_add(1));
             if let Some(reason) = failure.filter(|_| failures == FAILURES_REPORTED) {
                 report(SERVER, "cannot state answers yet", &reason);
+            }
+            *self.stuck.lock() = stuck;
+            self.has_left.store(!left.is_empty(), Ordering::Release);
+            if left.is_empty() {
+                self.sent_until.store(begun.0, Ordering::Relaxed);
             }
             let lost = self.queue.end_round(left);
             if lost > 0 {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use retrograph_graph::{CommitInfo, Graph};
 
 use crate::database::{Database, DatabaseError};
-use crate::registry::{self, Latest, RegistryError, Stating, doing};
+use crate::registry::{self, Latest, RegistryError, SYSTEM_GROUP, Stating, doing};
 
 /// Which answers of a graph are stated without being asked for.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -61,12 +61,15 @@ impl Database {
         if !(0.0..=1.0).contains(&policy.share) {
             return Err(DatabaseError::NoShare);
         }
-        let info = self.known(name)?;
+        let group = self.group_named(name)?;
+        if group == SYSTEM_GROUP && policy.is_required {
+            return Err(DatabaseError::RequiredOfSystem);
+        }
         let by = doing(by, format!("issue receipts for graph `{name}`"));
         registry::set_stating(
             &self.engine,
             self.system.graph(),
-            &info,
+            group,
             (policy, roles),
             by,
         )?;

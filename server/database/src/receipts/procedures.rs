@@ -22,10 +22,11 @@ use super::KeptOpening;
 use super::releases::Release;
 use super::replay::Replayer;
 use super::replay::{Difference, ReplayError, Verdict};
-use super::{ReceiptPolicy, disclosure, key_procedures, list};
-use crate::database::Database;
+use super::sight::Sight;
+use super::{ReceiptPolicy, audit, disclosure, key_procedures, list};
+use crate::database::{Database, SYSTEM};
 use crate::procedures::{is_true, open, procedure, text};
-use crate::registry;
+use crate::registry::{self, SYSTEM_GROUP};
 
 /// Makes them callable.
 pub(crate) fn register(database: &Arc<Database>) {
@@ -60,6 +61,7 @@ pub(crate) fn register(database: &Arc<Database>) {
     let others = [
         policies(database),
         list::procedure(database),
+        audit::procedure(database),
         fetch(database),
         fetch_of_commit(database),
         replay(database),
@@ -135,12 +137,16 @@ fn policies(database: &Arc<Database>) -> Procedure {
             }
             let statings =
                 registry::statings(database.system_graph()).map_err(|error| failed(&error))?;
-            for info in graphs {
-                let stating = statings.iter().find(|of| of.group.0 == info.group);
+            let keeps_system =
+                context.caller.is_auditor && statings.iter().any(|of| of.group == SYSTEM_GROUP);
+            let graphs = graphs.into_iter().map(|info| (info.name, info.group));
+            for (name, group) in graphs.chain(keeps_system.then(|| (SYSTEM.into(), SYSTEM_GROUP.0)))
+            {
+                let stating = statings.iter().find(|of| of.group.0 == group);
                 let policy = stating.map(|of| of.policy).unwrap_or_default();
                 let roles = stating.iter().flat_map(|of| of.roles.clone());
                 sink(vec![
-                    Value::String(info.name),
+                    Value::String(name),
                     Value::Float(policy.share),
                     Value::Bool(policy.is_required),
                     Value::List(roles.map(Value::String).collect()),
@@ -198,7 +204,7 @@ pub(crate) fn int(number: u64) -> Value {
 fn fetch(database: &Arc<Database>) -> Procedure {
     listing(
         database,
-        ("graph.receipt", Needs::new(Right::Read, Effect::Record)),
+        ("graph.receipt", Needs::new(Right::Receipts, Effect::Record)),
         "A receipt of this graph: the signed message with its proof, and the opening, which says who asked what. No row if \
          there is none for the caller.",
         &[("id", Type::String)],
@@ -220,8 +226,14 @@ fn fetch(database: &Arc<Database>) -> Procedure {
                     .principal()
                     .cloned(),
             };
-            if !sees_all(context) && asker.as_ref() != Some(&context.caller.actor) {
-                return Ok(());
+            match Sight::of(database, context, &graph)? {
+                _ if asker.as_ref() == Some(&context.caller.actor) => {}
+                Sight::All => {}
+                Sight::Own => return Ok(()),
+                // A receipt says nothing without its opening.
+                Sight::WithoutTexts | Sight::Tenant(_) => {
+                    return sink(vec![Value::Bytes(receipt.receipt.into()), Value::Null]);
+                }
             }
             if let Some(opening) = &opening {
                 let mut release = Release::to(context);

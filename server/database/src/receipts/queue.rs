@@ -1,7 +1,7 @@
-//! What waits to be sent by the [outbox](super::outbox), within bounds.
+//! What waits to be sent by the [outbox](super::outbox).
 //!
 //! Busy connections make statements faster than its one thread sends them. So whoever finds many waiting waits too, for as long
-//! as sending gets on. While it fails or hangs nobody waits, so that reads go on; what does not fit any more is lost then.
+//! as sending gets on. While it fails or hangs nobody waits, so that reads go on until the outbox admits no more.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -10,9 +10,6 @@ use parking_lot::{Condvar, Mutex};
 
 /// Beyond so many bytes sending is behind. That is a few thousand statements.
 const BEHIND_BYTES: usize = 4 << 20;
-
-/// The most bytes that are kept.
-const KEPT_BYTES_MAX: usize = 64 << 20;
 
 /// Something that waits.
 pub(super) trait Queued {
@@ -36,7 +33,6 @@ struct State<T> {
     bytes: usize,
     /// Of the latter alone.
     taken_bytes: usize,
-    lost: u64,
     /// Whether the last round has left something.
     has_failed: bool,
     /// After how many steps sending was last found to hang.
@@ -51,7 +47,6 @@ impl<T: Queued> Queue<T> {
                 items: Vec::new(),
                 bytes: 0,
                 taken_bytes: 0,
-                lost: 0,
                 has_failed: false,
                 hung_at: None,
                 is_stopped: false,
@@ -74,8 +69,13 @@ impl<T: Queued> Queue<T> {
             && state.hung_at != Some(self.steps())
     }
 
-    /// Takes an item, once sending is not behind; false if there is no room for it.
-    pub fn push(&self, item: T) -> bool {
+    /// The bytes of all that is not sent yet.
+    pub fn bytes(&self) -> usize {
+        self.state.lock().bytes
+    }
+
+    /// Takes an item, once sending is not behind.
+    pub fn push(&self, item: T) {
         let mut state = self.state.lock();
         while self.is_behind(&state) {
             let (steps, waits) = (self.steps(), |state: &mut State<T>| self.is_behind(state));
@@ -86,17 +86,12 @@ impl<T: Queued> Queue<T> {
                 self.changed.notify_all();
             }
         }
-        if state.bytes + item.bytes() > KEPT_BYTES_MAX {
-            state.lost += 1;
-            return false;
-        }
         state.bytes += item.bytes();
         state.items.push(item);
         // One that others may still join does not wake the sender.
         if state.items.len() == 1 || self.is_behind(&state) {
             self.changed.notify_all();
         }
-        true
     }
 
     /// Begins a round with all that wait, after a pause in which others may join them; none once all are sent and no more come.
@@ -116,24 +111,21 @@ impl<T: Queued> Queue<T> {
         self.steps.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Ends a round, and keeps what it could not send for the next. If nothing is left, gives how many were lost since that
-    /// was so.
-    pub fn end_round(&self, mut left: Vec<T>) -> u64 {
+    /// Ends a round, and keeps what it could not send for the next. Returns how many are lost because there is no next.
+    pub fn end_round(&self, mut left: Vec<T>) -> usize {
         let state = &mut *self.state.lock();
-        if state.is_stopped {
-            state.lost += left.len() as u64;
-            left.clear();
-        }
+        let lost = if state.is_stopped {
+            left.drain(..).count()
+        } else {
+            0
+        };
         self.note_step();
         state.has_failed = !left.is_empty();
         state.bytes -= state.taken_bytes;
         state.bytes += left.iter().map(T::bytes).sum::<usize>();
         state.items.splice(..0, left);
         self.changed.notify_all();
-        match state.has_failed {
-            true => 0,
-            false => std::mem::take(&mut state.lost),
-        }
+        lost
     }
 
     /// Waits until all are sent, for so long at most.
@@ -159,8 +151,8 @@ mod tests {
     const MIB: usize = 1 << 20;
     const HOUR: Duration = Duration::from_secs(3_600);
 
-    /// As many items of a MiB as are kept.
-    const KEPT: usize = KEPT_BYTES_MAX / MIB;
+    /// Far more items of a MiB than make sending behind.
+    const MANY: usize = 64;
 
     /// An item is its size.
     impl Queued for usize {
@@ -169,12 +161,12 @@ mod tests {
         }
     }
 
-    /// How many of so many items of a MiB are taken.
-    fn push(queue: &Queue<usize>, count: usize) -> usize {
-        (0..count).filter(|_| queue.push(MIB)).count()
+    /// Pushes so many items of a MiB.
+    fn push(queue: &Queue<usize>, count: usize) {
+        (0..count).for_each(|_| queue.push(MIB));
     }
 
-    /// Has many threads push six times as much as is kept, while a sender takes its time. It gets all, a few at a time.
+    /// Has many threads push, while a sender takes its time. It gets all, a few at a time.
     fn send_beside_many(queue: &Queue<usize>) {
         let rounds = thread::scope(|scope| {
             let sender = scope.spawn(|| {
@@ -186,14 +178,14 @@ mod tests {
                 }
                 rounds
             });
-            let pushers = Vec::from_iter((0..2 * KEPT).map(|_| scope.spawn(|| push(queue, 3))));
+            let pushers = Vec::from_iter((0..2 * MANY).map(|_| scope.spawn(|| push(queue, 3))));
             for pusher in pushers {
                 pusher.join().expect("it does not panic");
             }
             queue.stop();
             sender.join().expect("it does not panic")
         });
-        assert_eq!(rounds.iter().sum::<usize>(), 6 * KEPT);
+        assert_eq!(rounds.iter().sum::<usize>(), 6 * MANY);
         assert!(rounds.iter().all(|items| *items <= BEHIND_BYTES / MIB + 1));
     }
 
@@ -205,31 +197,34 @@ mod tests {
     #[test]
     fn nobody_waits_while_sending_fails_and_all_do_again_afterwards() {
         let queue = Queue::new(HOUR);
-        assert!(queue.push(MIB));
+        queue.push(MIB);
         let left = queue.begin_round(Duration::ZERO).expect("one waits");
         assert_eq!(queue.end_round(left), 0);
-        assert_eq!(push(&queue, KEPT + 2), KEPT - 1);
+        push(&queue, MANY);
         let taken = queue.begin_round(Duration::ZERO).expect("many wait");
-        assert_eq!((taken.len(), queue.end_round(Vec::new())), (KEPT, 3));
+        assert_eq!((taken.len(), queue.end_round(Vec::new())), (MANY + 1, 0));
         send_beside_many(&queue);
     }
 
     #[test]
     fn a_round_that_hangs_is_not_waited_for_until_it_gets_on() {
         let queue = Queue::new(Duration::from_millis(1));
-        assert!(queue.push(MIB) && queue.begin_round(Duration::ZERO).is_some());
-        assert_eq!(push(&queue, KEPT + 2), KEPT - 1);
+        queue.push(MIB);
+        assert!(queue.begin_round(Duration::ZERO).is_some());
+        push(&queue, MANY);
         assert!(!queue.is_behind(&queue.state.lock()));
         queue.note_step();
         assert!(queue.is_behind(&queue.state.lock()));
-        assert_eq!(queue.end_round(Vec::new()), 3);
-        assert_eq!(push(&queue, 2), 1);
+        assert_eq!(
+            (queue.end_round(Vec::new()), queue.bytes()),
+            (0, MANY * MIB)
+        );
     }
 
     #[test]
     fn what_the_last_round_leaves_is_lost() {
         let queue = Queue::new(HOUR);
-        assert_eq!(push(&queue, 2), 2);
+        push(&queue, 2);
         queue.stop();
         let left = queue.begin_round(HOUR).expect("two wait");
         assert_eq!(queue.end_round(left), 2);

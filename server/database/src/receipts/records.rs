@@ -7,6 +7,8 @@
 //! tree head  f1 ‖ hash of the ledger's name(7) ‖ size(8)     the three lines of the head
 //! key        f2 ‖ hash of the note(15)                       the signed note
 //! job        f3 ‖ …                                          in the ledger of its graph, see `jobs`
+//! gap        f4 ‖ instant(8)                                 see `interruptions`
+//! trail      f5 ‖ …                                          see `audit::saved`
 //! ```
 
 use std::collections::HashSet;
@@ -33,6 +35,8 @@ const KEY: u8 = 0xf2;
 /// The last id of what only a database with a signing key states: receipts, and records of heads and keys.
 pub(crate) const LAST_SIGNED: [u8; 16] = id_of(&[KEY], 0xff);
 pub(crate) const JOB: u8 = 0xf3;
+pub(super) const INTERRUPTION: u8 = 0xf4;
+pub(super) const SAVED_TRAIL: u8 = 0xf5;
 
 /// How often tree heads are recorded, of ledgers that have grown.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -100,17 +104,17 @@ impl Database {
         if graph.statement(&id)?.is_some() || !sent.insert(id) {
             return Ok(());
         }
+        self.receipts.outbox.check_room(&graph)?;
         let unsent = Unsent {
             graph,
             id,
             public: public.into_bytes(),
             private: Vec::new(),
         };
-        let is_taken = self.receipts.outbox.push(unsent)?;
-        is_taken.then_some(()).ok_or(ReceiptError::Full)
+        Ok(self.receipts.outbox.push(unsent)?)
     }
 
-    /// Has the heads of the graphs recorded that this member leads, and the notes about its keys; the first time that
+    /// Has the heads of the graphs recorded that this member leads, its interruptions, and the notes about its keys; the first time that
     /// makes its key. `sent` is kept from one time to the next.
     fn record_all(&self, sent: &mut HashSet<[u8; 16]>) -> Result<(), ReceiptError> {
         let mut due = Vec::new();
@@ -125,6 +129,9 @@ impl Database {
                 ));
             }
         }
+        self.receipts.outbox.note_progress();
+        let interruptions = self.unrecorded_interruptions()?.into_iter();
+        due.extend(interruptions.map(|it| (it.id(), serde_json::json!(it).to_string())));
         let key = self.signing_key();
         due.extend(key.iter().flat_map(|key| &key.statements).map(key_record));
         let ids: HashSet<_> = due.iter().map(|(id, _)| *id).collect();

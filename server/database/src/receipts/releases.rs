@@ -10,7 +10,7 @@ use retrograph_receipt::{Answer, Opening, Plan, ReceiptId, RowOrder, Secret};
 use super::procedures::ledger_of;
 use super::rows::Rows;
 use super::values::write_parameters;
-use super::{Answered, Asked, ReceiptError};
+use super::{Answered, Asked};
 use crate::database::Database;
 
 /// What such a receipt has as its purpose.
@@ -55,9 +55,15 @@ impl Release {
         let names: Vec<_> = (1..=arguments.len()).map(|at| format!("${at}")).collect();
         let keys = names.iter().map(|name| name[1..].to_owned());
         let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
+        let graph = ledger_of(database, context)?;
+        database
+            .receipts
+            .outbox
+            .check_room(&graph)
+            .map_err(|error| error.of_query(None))?;
         let kept = database.keep(Answered {
             asked: Asked {
-                graph: ledger_of(database, context)?,
+                graph,
                 text: format!("CALL {procedure}({})", names.join(", ")),
                 parameters: write_parameters(&parameters),
                 principal: self.actor,
@@ -76,7 +82,6 @@ impl Release {
             order: RowOrder::Total,
             is_complete: true,
         });
-        let kept = kept.and_then(|kept| kept.then_some(()).ok_or(ReceiptError::Full));
         kept.map_err(|error| error.of_query(None))
     }
 }

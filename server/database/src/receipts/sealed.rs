@@ -8,11 +8,11 @@
 //! - in their place, if they are many or unknown, the key of the current generation, which any erasure destroys.
 //!
 //! ```text
-//! sealed = 00 ‖ count(1) ‖ (domain(8) ‖ number(8))… ‖ length(2) ‖ principal ‖ ciphertext
+//! sealed = 00 ‖ count(1) ‖ (domain(8) ‖ number(8))… ‖ length(2) ‖ attribution ‖ ciphertext
 //! ```
 //!
-//! The principal stays readable, so that an auditor still learns who asked. A plain opening is a CBOR map, and does not
-//! begin with 00.
+//! The [attribution](super::attribution) stays readable, so that the audit of a past month does not change. An opening that is too
+//! long to be kept has this form without a ciphertext. A plain opening is a CBOR map, and does not begin with 00.
 
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ use retrograph_graph::value::Value;
 use retrograph_keyring::KeyName;
 use retrograph_receipt::{Opening, Statement};
 
+use super::attribution::Attribution;
 use crate::keyring::{MemberKeyring, generation_domain, subject_key, text_domain};
 
 const SEALED: u8 = 0;
@@ -70,13 +71,10 @@ impl Sealing {
         &self,
         graph: &Graph,
         statement: &Statement,
-        principal: &str,
+        attribution: Attribution,
         opening: &[u8],
     ) -> Vec<u8> {
-        let mut names = vec![KeyName {
-            domain: text_domain(statement.graph),
-            number: statement.answered_at.max(0).cast_unsigned() / 1_000,
-        }];
+        let mut names = vec![text_key(statement)];
         let mut is_covered = true;
         match self.trace.subjects() {
             Subjects::These(keys) => names.extend(keys.into_iter().map(subject_key)),
@@ -86,20 +84,7 @@ impl Sealing {
                 is_covered = self.generation.is_some();
             }
         }
-        let principal = &principal[..principal.floor_char_boundary(u16::MAX.into())];
-        let mut kept = vec![SEALED, names.len() as u8];
-        kept.extend(
-            names
-                .iter()
-                .flat_map(|name| [name.domain, name.number])
-                .flat_map(u64::to_be_bytes),
-        );
-        kept.extend(
-            (principal.len() as u16)
-                .to_be_bytes()
-                .into_iter()
-                .chain(principal.bytes()),
-        );
+        let mut kept = header(&names, attribution);
         let keyring = MemberKeyring::of(graph)
             .and_then(|member| member.current().ok())
             .filter(|_| is_covered);
@@ -109,6 +94,33 @@ impl Sealing {
         kept.extend(ciphertext.unwrap_or_default());
         kept
     }
+}
+
+/// The key of the openings that a graph has made at the time of a statement.
+fn text_key(statement: &Statement) -> KeyName {
+    KeyName {
+        domain: text_domain(statement.graph),
+        number: statement.answered_at.max(0).cast_unsigned() / 1_000,
+    }
+}
+
+/// All that comes before the ciphertext.
+fn header(names: &[KeyName], attribution: Attribution) -> Vec<u8> {
+    let (mut kept, attribution) = (vec![SEALED, names.len() as u8], attribution.encode());
+    kept.extend(
+        names
+            .iter()
+            .flat_map(|name| [name.domain, name.number])
+            .flat_map(u64::to_be_bytes),
+    );
+    kept.extend((attribution.len() as u16).to_be_bytes());
+    kept.extend(attribution.bytes());
+    kept
+}
+
+/// The bytes that are kept in place of an opening that is too long.
+pub(super) fn without_text(statement: &Statement, attribution: Attribution) -> Vec<u8> {
+    header(&[text_key(statement)], attribution)
 }
 
 /// Parameters with null in place of each opening among them; `None` if there is none. A replay is given the opening of another
@@ -144,14 +156,14 @@ pub enum Withheld {
     Erased,
     /// The query texts of its time were destroyed.
     Expired,
-    /// This member lacks the keyring, or lacked it when the query ran.
+    /// This member lacks the keyring or lacked it when the query ran, or the opening was too long to be kept.
     Locked,
 }
 
 /// A sealed opening as it is kept.
 pub(super) struct SealedOpening<'k> {
     names: Vec<KeyName>,
-    pub principal: &'k str,
+    pub attribution: &'k str,
     header: &'k [u8],
     ciphertext: &'k [u8],
 }
@@ -164,7 +176,8 @@ impl<'k> SealedOpening<'k> {
         };
         let (names, rest) = rest.split_at_checked(16 * usize::from(*count))?;
         let (length, rest) = rest.split_first_chunk()?;
-        let (principal, ciphertext) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
+        let (attribution, ciphertext) =
+            rest.split_at_checked(u16::from_be_bytes(*length).into())?;
         let names = names
             .as_chunks()
             .0
@@ -177,7 +190,7 @@ impl<'k> SealedOpening<'k> {
                     number: name as u64,
                 })
                 .collect(),
-            principal: str::from_utf8(principal).ok()?,
+            attribution: str::from_utf8(attribution).ok()?,
             header: &kept[..kept.len() - ciphertext.len()],
             ciphertext,
         })

@@ -7,9 +7,10 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::{Graph, GraphError};
 use retrograph_receipt::{Opening, Plan, Statement};
 
+use super::attribution::given_parameters;
 use super::pins::{Pins, VALID_AT_ASKED};
 use super::records::LAST_RECEIPT;
-use super::{KeptOpening, ReceiptError, read_parameters, spend_of, start_of_id};
+use super::{KeptOpening, ReceiptError, spend_of, start_of_id};
 use crate::database::Database;
 
 /// A request that has a receipt. It says who asked what, so it must not be shown to anybody who may not audit.
@@ -43,7 +44,7 @@ impl RecordedRequest {
             pins.as_ref().and_then(|pins| pins.has(VALID_AT_ASKED)) == Some(true);
         let version = Version(statement.version);
         Some(Self {
-            parameters: read_parameters(&opening.parameters)?,
+            parameters: given_parameters(opening)?,
             now: pins
                 .as_ref()
                 .map_or(SystemTime(statement.answered_at), |pins| pins.now),

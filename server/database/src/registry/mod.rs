@@ -322,26 +322,14 @@ pub(crate) fn dropped(system: &Arc<Graph>) -> Result<Vec<(GroupId, Arc<str>)>, R
 
 /// The names of the users there are, by their ids. Who writes them is the directory of users.
 pub(crate) fn users(system: &Arc<Graph>) -> Result<HashMap<Arc<str>, Arc<str>>, RegistryError> {
-    of_users(system, NAME)
-}
-
-/// The names of their tenants, by the ids of the users.
-pub(crate) fn tenants(system: &Arc<Graph>) -> Result<HashMap<Arc<str>, Arc<str>>, RegistryError> {
-    of_users(system, "tenant")
-}
-
-fn of_users(
-    system: &Arc<Graph>,
-    wanted: &str,
-) -> Result<HashMap<Arc<str>, Arc<str>>, RegistryError> {
     let read = system.read_latest();
-    let (id, wanted) = (key(&read, "id"), key(&read, wanted));
+    let (id, name) = (key(&read, "id"), key(&read, NAME));
     let mut users = HashMap::new();
     for node in nodes(&read, "User")? {
         let element = ElementId::Node(node);
         let values = (
             property(&read, element, id)?,
-            property(&read, element, wanted)?,
+            property(&read, element, name)?,
         );
         if let (Value::String(id), Value::String(found)) = values {
             users.insert(id, found);

@@ -1,4 +1,5 @@
-//! Which answers of which graph are stated without being asked for.
+//! Which answers of which graph are stated without being asked for. A node `(:SystemReceipts)` says it for `system`, which is
+//! not listed as a graph.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphRead};
 use retrograph_raft::GroupId;
 
-use super::{GROUP, GraphInfo, LABEL, NAME, RegistryError, change, key, nodes, property};
+use super::{GROUP, LABEL, NAME, RegistryError, SYSTEM_GROUP, change, key, nodes, property};
 use crate::receipts::ReceiptPolicy;
 
 const ROLE: &str = "Role";
@@ -30,11 +31,16 @@ pub(crate) struct Stating {
 pub(crate) fn set_stating(
     engine: &Engine,
     system: &Arc<Graph>,
-    info: &GraphInfo,
+    group: GroupId,
     (policy, roles): (ReceiptPolicy, &[Arc<str>]),
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) SET g.receipts = $share, g.receiptsRequired = $required \
+    let found = match group {
+        SYSTEM_GROUP => "MERGE (g:SystemReceipts {group: $group})",
+        _ => "MATCH (g:Graph {group: $group})",
+    };
+    let text = found.to_owned()
+        + " SET g.receipts = $share, g.receiptsRequired = $required \
                 WITH g MATCH (r:Role) WHERE r.name IN $roles OR g.group IN r.receiptsOf \
                 SET r.receiptsOf = [group IN coalesce(r.receiptsOf, []) WHERE group <> g.group] \
                                    + CASE WHEN r.name IN $roles THEN [g.group] ELSE [] END";
@@ -42,12 +48,12 @@ pub(crate) fn set_stating(
     let kept = |value: Value| if is_kept { value } else { Value::Null };
     let roles = roles.iter().cloned().map(Value::String);
     let parameters = [
-        ("name", Value::String(Arc::clone(&info.name))),
+        ("group", Value::Int(group.0.cast_signed())),
         ("share", kept(Value::Float(policy.share))),
         ("required", kept(Value::Bool(policy.is_required))),
         ("roles", Value::List(roles.collect())),
     ];
-    change(engine, system, by, text, parameters)
+    change(engine, system, by, &text, parameters)
 }
 
 /// Whether there is a role of a name.
@@ -76,7 +82,10 @@ pub(crate) fn statings(system: &Arc<Graph>) -> Result<Vec<Stating>, RegistryErro
     if keys[1].is_none() {
         return Ok(statings);
     }
-    for node in nodes(&read, LABEL)? {
+    for node in nodes(&read, LABEL)?
+        .into_iter()
+        .chain(nodes(&read, "SystemReceipts")?)
+    {
         let [group, share, is_required] = keys.map(|key| property(&read, node.into(), key));
         if let (Value::Int(group), Value::Float(share)) = (group?, share?) {
             let is_required = is_required? == Value::Bool(true);
