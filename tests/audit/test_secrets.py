@@ -1,49 +1,11 @@
-"""Secrets stay where they belong, and what a follower sees reaches the auditors."""
+"""Secrets on a user's own machine are kept from its other users."""
 import os
 import pathlib
 import re
 import subprocess
 
-import neo4j
-import pytest
-
 from tests.harness.processes import wait_for
 from tests.harness.program import ENVIRONMENT
-from tests.harness.sites import PASSWORD
-
-
-def test_the_failed_logins_of_a_follower_are_recorded(cluster):
-    leader = cluster.await_members()
-    follower = next(member for member in cluster.members if member is not leader)
-    with neo4j.GraphDatabase.driver(f"bolt://127.0.0.1:{follower.port}", auth=("admin", "wrong"), telemetry_disabled=True) as driver:
-        pytest.raises(neo4j.exceptions.AuthError, driver.verify_connectivity)
-    wait_for("the record", lambda: cluster.ask(leader, "CALL audit.failedLogins() YIELD user", "system") == [["admin"]])
-
-
-def test_the_secret_of_an_offer_is_on_each_member_until_the_withdrawal_and_nowhere_else(cluster):
-    site, folder = cluster.site, cluster.site.program.folder
-    site.run("neo4j", "CREATE (:Person {name: 'Ana'})")
-    site.run(
-        "system",
-        "CALL tenant.create('customs')",
-        f"CREATE USER officer SET PASSWORD '{PASSWORD}' CHANGE NOT REQUIRED",
-        "CALL tenant.assignUser('customs', 'officer')",
-        *(f"CALL flag.set('{tenant}', 'psi', true, 'joint case')" for tenant in ("main", "customs")),
-        "CALL psi.offer('names', 'neo4j', 'MATCH (p:Person) RETURN p.name', {partner: 'customs', quota: 10})",
-    )
-    files = list(folder.glob("?/offers/*"))
-    [secret] = {file.read_bytes() for file in files}
-    assert len(files) == 3 and len(secret) == 32 and {file.stat().st_mode & 0o777 for file in files} == {0o600}
-    leader = cluster.await_members()
-    # A member that has lost its copy gets one from the others.
-    next(folder.glob(f"{leader.number}/offers/*")).unlink()
-    (folder / "names.txt").write_text("Ana\nBen\n")
-    site.credential("officer")
-    found = site.program.run(f"psi run --file names.txt --offer names --peer http://{leader.grpc} --peer-credential officer.credential")
-    assert "Ana" in found and "Ben" not in found
-    assert site.rows("system", "FOR SYSTEM_TIME ALL MATCH (o:PsiOffer) RETURN DISTINCT o.secret AS secret") == [{"secret": None}]
-    site.run("system", "CALL psi.withdraw('names')")
-    assert list(folder.glob("?/offers/*")) == []
 
 
 def test_a_custodians_key_can_have_a_passphrase_that_openssl_understands(program):

@@ -95,6 +95,12 @@ FAULTS = [
         replace("Traveller Three", "Traveller Four"),
         {RECEIPT: "other rows than the receipt states"},
     ),
+    Fault(
+        "a migration that changes an earlier answer",
+        "case.toml",
+        replace("# Rows are a Cypher", '[[data]]\ncypher = "MATCH (t:Traveller {id: 3}) SET t.name = null"\n\n# Rows are a Cypher'),
+        {RECEIPT: "rows removed: 1, added: 1"},
+    ),
     Fault("a tampered receipt", "receipts/names.cose", flip_last_bit, {RECEIPT: "signature"}),
     Fault("a tampered opening", "receipts/names.open", replace("t.name", "t.city"), {RECEIPT: "proves nothing: the query text"}),
     Fault(

@@ -93,6 +93,12 @@ impl Receive for Cluster {
                 let count = cluster.database.count_stated_before(name, instant);
                 return Ok(count.map_err(|error| chain(&error))?.to_string().into());
             }
+            if topic == topic::SAVE_TRAIL {
+                return cluster
+                    .database
+                    .save_audit_trail(question)
+                    .map(|()| bytes::Bytes::new());
+            }
             if topic == topic::RECOVER_GRAPH {
                 return cluster
                     .recover_own_graph(question)

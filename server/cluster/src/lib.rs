@@ -86,6 +86,8 @@ mod topic {
     pub const RULES: &str = "rules";
     /// How many elements of a graph have stated periods that begin before an instant.
     pub const STATED: &str = "stated";
+    /// The audit trail of a graph is to be copied into `system`.
+    pub const SAVE_TRAIL: &str = "save-trail";
     /// A graph is to be on some members.
     pub const MOVE_GRAPH: &str = "move-graph";
     /// Whether the group of a graph goes on without the member that asks.
@@ -151,7 +153,7 @@ pub struct Listeners {
     pub serve_relayed: Box<ServeRelayed>,
 }
 
-/// How long another member may take to count the elements of a graph.
+/// How long another member may take to count the elements of a graph, or to go through its receipts.
 const COUNTING_TIME: Duration = Duration::from_mins(10);
 
 /// What a member says about itself.
@@ -324,6 +326,18 @@ impl Cluster {
                 serde_json::from_slice(&cluster.wait(COUNTING_TIME, &peer, answer)?)
                     .map_err(|error| error.to_string())
             });
+        let saving = Weak::clone(&cluster.this);
+        cluster.database.save_audit_trails_by(move |member, graph| {
+            let cluster = saving.upgrade().ok_or("this member is stopping")?;
+            MemberLink::ask(
+                &*cluster,
+                member.0,
+                topic::SAVE_TRAIL,
+                graph.into(),
+                COUNTING_TIME,
+            )
+            .map(drop)
+        });
         let spreading = Weak::clone(&cluster.this);
         cluster
             .database

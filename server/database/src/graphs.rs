@@ -119,14 +119,8 @@ impl Database {
             });
         }
         let pause = self.archive_to_end(&listed, graph.as_ref())?;
-        if let Some(graph) = graph.as_ref().filter(|_| {
-            drops_aliases
-                || self
-                    .list()
-                    .is_ok_and(|list| list.aliases_of(&listed).is_empty())
-        }) {
-            let saved = self.save_audit_trail(listed.group, graph);
-            saved.map_err(|error| RegistryError::Change(error.into()))?;
+        if drops_aliases || self.list()?.aliases_of(&listed).is_empty() {
+            self.have_audit_trail_saved(&listed.name)?;
         }
         let opening = self.opening.lock();
         let info = self.known(name)?;

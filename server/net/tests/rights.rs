@@ -15,7 +15,7 @@ const PASSWORD: &str = "correct horse";
 const READING: &[&str] = &[
     "apiKey.list", "approval.list", "flag.history", "flag.list", "privacy.budgets", "privacy.query", "privacy.releases",
     "psi.checklist", "psi.offers", "psi.receipt", "psi.runs",
-    "audit.changes", "audit.failedLogins", "backup.create", "backup.jobs", "graph.receiptKeys",
+    "audit.changes", "audit.failedLogins", "audit.inventory", "backup.create", "backup.jobs", "graph.receiptKeys",
     "graph.blame", "graph.blameCandidates", "graph.changes", "graph.commitReceipt", "graph.commits",
     "graph.committed", "graph.compare", "graph.diff", "graph.explainChange", "graph.history", "graph.jobs", "graph.manifest",
     "graph.proveProperty", "graph.proveRow", "graph.receipt", "graph.receiptKey", "graph.receiptKeyNotes", "graph.receiptPolicies",

@@ -130,6 +130,14 @@ pub enum DatabaseError {
         "this change needs format {0}: upgrade all members, and start them without --format-level"
     )]
     SystemFormatHeld(u32),
+    /// A graph is to be dropped, and its audit trail would be lost.
+    #[error("graph `{graph}` is not dropped, because its audit trail cannot be saved: {cause}")]
+    TrailNotSaved {
+        /// The graph.
+        graph: Arc<str>,
+        /// Why not.
+        cause: String,
+    },
     /// The receipts of `system` are to be required.
     #[error(
         "receipts cannot be required of `system`, because operators need it when no ledger can be written; keep them without that"

@@ -33,7 +33,7 @@ mod spend;
 mod traffic;
 mod values;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use retrograph_cypher::Concealed;
 use retrograph_engine::plan::corrected::SEMANTICS;
@@ -89,6 +89,7 @@ pub(crate) struct Receipts {
     keys: SigningKeys,
     heads: Heads,
     numbers: Numbers,
+    save_elsewhere: OnceLock<audit::SaveElsewhere>,
 }
 
 /// What is wanted beside the rows.

@@ -333,3 +333,41 @@ impl Database {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::database::OpenOptions;
+
+    #[test]
+    fn a_ledger_that_cannot_be_written_stops_its_own_answers_and_loses_none_silently() {
+        let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let created = |path| {
+            let database = Database::open(path, OpenOptions::creating()).unwrap();
+            (database.create_graph("g").unwrap(), database)
+        };
+        created(first.path()).1.flush().unwrap();
+        let (only_read, (healthy, database)) = (
+            Database::open_to_read(first.path()).unwrap(),
+            created(second.path()),
+        );
+        let (stuck, outbox) = (only_read.graph("g").unwrap(), Outbox::default());
+        let mut admitted = 0;
+        while outbox.admit(&stuck, second.path()).is_ok() {
+            admitted += 1;
+            let private = vec![0; 1 << 20];
+            outbox
+                .push(Unsent {
+                    graph: Arc::clone(&stuck),
+                    id: [admitted; 16],
+                    public: Vec::new(),
+                    private,
+                })
+                .unwrap();
+        }
+        assert!(admitted >= 64 && outbox.shared.queue.bytes() >= usize::from(admitted) << 20);
+        assert!(outbox.check_room(&healthy).is_ok());
+        drop(outbox);
+        assert_eq!(database.interruptions().unwrap().len(), 1);
+    }
+}

@@ -16,3 +16,4 @@ pub(super) use inventory::procedure;
 pub use line::{AuditEntry, Gap, INVENTORY_TITLE, InventoryLine, InventoryScope};
 pub(super) use people::People;
 pub(super) use period::Period;
+pub(super) use saved::SaveElsewhere;

@@ -9,18 +9,21 @@
 //!
 //! A copy is whole once it has the number ffffffff. A drop that fails can leave a copy, so the last one counts.
 
-use std::sync::Arc;
-
-use retrograph_engine::QueryError;
+use retrograph_errors::chain;
+use retrograph_graph::GraphError;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::entry::Stated;
-use retrograph_graph::{Graph, GraphError};
+use retrograph_raft::{GroupId, MemberId};
 use sha2::{Digest as _, Sha256};
 
 use super::source::Source;
 use super::{AuditEntry, People, Period};
-use crate::database::Database;
+use crate::database::{Database, DatabaseError};
 use crate::receipts::records::{SAVED_TRAIL, id_of};
+
+/// Asks a member to save the trail of a graph.
+pub(in crate::receipts) type SaveElsewhere =
+    Box<dyn Fn(MemberId, &str) -> Result<(), String> + Send + Sync>;
 
 /// A statement is ended once it has so many bytes of entries.
 const STATEMENT_BYTES: usize = 1 << 20;
@@ -47,15 +50,55 @@ fn prefix(group: u64) -> Vec<u8> {
 }
 
 impl Database {
-    /// Copies the trail of a graph that is about to be dropped. A damaged ledger is copied as far as it can be read, because
-    /// dropping and restoring a graph is its repair.
-    pub(crate) fn save_audit_trail(
+    /// Has the trail of a graph copied that is about to be dropped, by a member that holds the graph. A graph that is broken or has no
+    /// majority loses its trail, because dropping and restoring it is its repair.
+    pub(crate) fn have_audit_trail_saved(&self, name: &str) -> Result<(), DatabaseError> {
+        let saved = match self.graph(name) {
+            Err(DatabaseError::Elsewhere { members, .. })
+                if self.is_elsewhere_with_majority(name) =>
+            {
+                let ask = |member| {
+                    self.receipts
+                        .save_elsewhere
+                        .get()
+                        .map_or(Ok(()), |ask| ask(member, name))
+                };
+                let unasked = Err("no member holds it".to_owned());
+                members
+                    .into_iter()
+                    .fold(unasked, |saved, member| saved.or_else(|_| ask(member)))
+            }
+            _ => self.save_audit_trail(name),
+        };
+        saved.map_err(|cause| DatabaseError::TrailNotSaved {
+            graph: name.into(),
+            cause,
+        })
+    }
+
+    /// Says how another member is asked to [save the trail](Self::save_audit_trail) of a graph.
+    pub fn save_audit_trails_by(
         &self,
-        group: u64,
-        graph: &Arc<Graph>,
-    ) -> Result<(), QueryError> {
+        ask: impl Fn(MemberId, &str) -> Result<(), String> + Send + Sync + 'static,
+    ) {
+        // It is said once, by who connects the members.
+        let _ = self.receipts.save_elsewhere.set(Box::new(ask));
+    }
+
+    /// Copies the trail of a graph on this member, as far as its ledger can be read.
+    ///
+    /// # Errors
+    /// The ledger of `system` cannot be written.
+    pub fn save_audit_trail(&self, name: &str) -> Result<(), String> {
+        let (Ok(graph), Ok(GroupId(group))) = (self.current_graph(name), self.group_named(name))
+        else {
+            return Ok(());
+        };
         self.finish_stating();
-        let (people, now) = (People::read(self)?, MachineClock.now().0);
+        let (people, now) = (
+            People::read(self).map_err(|error| chain(&error))?,
+            MachineClock.now().0,
+        );
         let save = |number: u32, entries: &[u8]| {
             let id = id_of(
                 &[
@@ -66,15 +109,18 @@ impl Database {
                 .concat(),
                 0,
             );
-            self.system.graph().state(vec![Stated {
-                id,
-                public: &Sha256::digest(entries),
-                private: entries,
-            }])
+            self.state_at_leader(
+                self.system.graph(),
+                Stated {
+                    id,
+                    public: &Sha256::digest(entries),
+                    private: entries,
+                },
+            )
         };
         let Ok(mut source) = Source::of_ledger(
             self,
-            Arc::clone(graph),
+            graph,
             Period {
                 from: i64::MIN,
                 to: now,
@@ -100,7 +146,7 @@ impl Database {
                 }
             }
         };
-        Ok(save(if is_whole { u32::MAX } else { number }, &unsaved)?)
+        save(if is_whole { u32::MAX } else { number }, &unsaved)
     }
 
     /// The last copy of the trail of a group, if there is one, and the instant up to which it is whole, if it is.
