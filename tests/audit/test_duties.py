@@ -86,7 +86,7 @@ def test_many_subjects_are_not_erased_by_one_person_at_once_or_in_a_loop(site, g
         return f"MATCH (p:Person) WHERE {first} <= p.id <= {last} RETURN p"
 
     site.program.refuses("two persons", erase, subjects(1, 101))
-    [request] = [row["id"] for row in run(site, otto, "CALL approval.list()")]
+    [request] = [row["id"] for row in run(site, otto, "CALL approval.list()") if graph in row["subject"]]
     site.program.run(erase, subjects(151, 200))
     site.program.run(erase, subjects(201, 250))
     site.program.refuses("two persons", erase, subjects(251, 251))

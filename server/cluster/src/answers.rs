@@ -152,6 +152,7 @@ impl Receive for Cluster {
                 topic::RECALL,
                 topic::MOVE_GRAPH,
                 topic::RESET_PASSWORD,
+                topic::FAILED_LOGINS,
             ];
             let topic = match topics.into_iter().find(|known| *known == topic) {
                 None => host?.leader_topics().find(|known| *known == topic),

@@ -10,7 +10,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use retrograph_cypher::ast::{
-    Clause, ExpressionKind, ProcedureCall, Query, SchemaCommand, StatementBody,
+    Clause, Expression, ExpressionKind, Query, SchemaCommand, StatementBody,
 };
 
 use super::access::Access;
@@ -77,7 +77,7 @@ impl Shape {
                 Self::Call(procedure(&statement.command).to_owned())
             }
             StatementBody::Query(query) => match only_clause(query) {
-                Some(Clause::Call(call)) if has_given_arguments(call) => {
+                Some(Clause::Call(call)) if call.arguments.iter().flatten().all(is_given) => {
                     Self::Call(call.name.to_string())
                 }
                 _ => Self::Other,
@@ -95,13 +95,14 @@ fn only_clause(query: &Query) -> Option<&Clause> {
     }
 }
 
-fn has_given_arguments(call: &ProcedureCall) -> bool {
-    call.arguments.iter().flatten().all(|argument| {
-        matches!(
-            argument.kind,
-            ExpressionKind::Literal(_) | ExpressionKind::Parameter(_)
-        )
-    })
+/// Whether an expression is a constant or a parameter, or a list or a map of those.
+fn is_given(expression: &Expression) -> bool {
+    match &expression.kind {
+        ExpressionKind::Literal(_) | ExpressionKind::Parameter(_) => true,
+        ExpressionKind::List(items) => items.iter().all(is_given),
+        ExpressionKind::Map(entries) => entries.iter().all(|entry| is_given(&entry.value)),
+        _ => false,
+    }
 }
 
 /// A statement may not run.
@@ -205,7 +206,12 @@ mod tests {
         ] {
             assert_eq!(Shape::of(text), Shape::Schema, "{text}");
         }
-        for text in ["CALL a.b('x', $y)", "CALL a.b", "CALL a.b() YIELD x"] {
+        for text in [
+            "CALL a.b('x', $y)",
+            "CALL a.b",
+            "CALL a.b({x: [1, $y]})",
+            "CALL a.b() YIELD x",
+        ] {
             assert_eq!(Shape::of(text), Shape::Call("a.b".to_owned()), "{text}");
         }
         for (text, name) in [
@@ -221,6 +227,7 @@ mod tests {
             "RETURN 1",
             "SHOW INDEXES",
             "CALL a.b('x', COUNT { MATCH (n) RETURN n })",
+            "CALL a.b({x: [COUNT { MATCH (n) RETURN n }]})",
             "CALL a.b('x') CALL a.b('y')",
             "AS OF VERSION 1 CALL a.b('x')",
         ] {

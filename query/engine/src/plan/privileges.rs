@@ -8,6 +8,16 @@ use crate::base::host_info::Caller;
 use crate::base::needs::{Duty, Effect, Right};
 use crate::functions::Procedure;
 
+/// Whether an expression is a constant or a parameter, or a list or a map of those.
+fn is_given(expression: &Expression) -> bool {
+    match expression {
+        Expression::Literal(_) | Expression::Parameter(_) => true,
+        Expression::List(items) => items.iter().all(is_given),
+        Expression::Map(entries) => entries.iter().all(|(_, value)| is_given(value)),
+        _ => false,
+    }
+}
+
 impl Plan {
     /// Refuses a caller who lacks a right. `is_as_of` is true if the caller names the state to read.
     pub(crate) fn authorize(&self, caller: &Caller, is_as_of: bool) -> Result<(), Refusal> {
@@ -123,9 +133,6 @@ impl Plan {
     fn bare_call(&self) -> Option<&Procedure> {
         let [unit, call] = self.pipeline.steps.as_slice() else {
             return None;
-        };
-        let is_given = |argument: &Expression| {
-            matches!(argument, Expression::Literal(_) | Expression::Parameter(_))
         };
         match (&unit.operator, &call.operator) {
             (

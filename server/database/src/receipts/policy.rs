@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_graph::{CommitInfo, Graph};
 
-use crate::database::{Database, DatabaseError};
+use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::registry::{self, Latest, RegistryError, SYSTEM_GROUP, Stating, doing};
 
 /// Which answers of a graph are stated without being asked for.
@@ -61,7 +61,11 @@ impl Database {
         if !(0.0..=1.0).contains(&policy.share) {
             return Err(DatabaseError::NoShare);
         }
-        let group = self.group_named(name)?;
+        let group = if name == SYSTEM {
+            SYSTEM_GROUP
+        } else {
+            self.group_named(name)?
+        };
         if group == SYSTEM_GROUP && policy.is_required {
             return Err(DatabaseError::RequiredOfSystem);
         }
