@@ -49,3 +49,31 @@ def test_the_secret_of_an_offer_is_on_each_member_until_the_withdrawal_and_nowhe
     assert site.rows("system", "FOR SYSTEM_TIME ALL MATCH (o:PsiOffer) RETURN DISTINCT o.secret AS secret") == [{"secret": None}]
     site.run("system", "CALL psi.withdraw('names')")
     assert list(folder.glob("?/offers/*")) == []
+
+
+def test_a_member_that_is_killed_leaves_a_gap_even_if_it_never_returns(cluster):
+    cluster.hand_over(first := cluster.members[0])
+    site, (_, stopped, killed) = cluster.site, cluster.members
+    site.run("system", "CALL graph.issueReceipts('neo4j', 1)")
+
+    def silent():
+        return [gap["reason"].split(" has ")[0] for gap in site.program.rows("audit neo4j --report gaps") if "member" in gap["reason"]]
+
+    def is_named():
+        killed.kill()
+        wait_for("the others to notice", lambda: killed.number not in cluster.roles(first))
+        if silent() == [f"member {killed.number}"]:
+            return True
+        # A member makes its first record within five seconds, or when it starts.
+        killed.start()
+        cluster.await_members()
+        return False
+
+    stopped.stop()
+    wait_for("the others to notice", lambda: stopped.number not in cluster.roles(first))
+    assert silent() == []
+    stopped.start()
+    cluster.await_members()
+    wait_for("the gap", is_named)
+    site.program.run(f"cluster remove {killed.number}")
+    assert silent() == [f"member {killed.number}"]

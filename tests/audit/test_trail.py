@@ -64,9 +64,11 @@ def test_nothing_that_happens_later_changes_the_audit_of_a_period(site, graph, u
         f"CALL tenant.assignUser('globex', '{users[2]}')",
         f"CALL erasure.request('{graph}', 'MATCH (p:Person {{id: 1}}) RETURN p', {{texts: true}})",
         f"CALL graph.issueReceipts('{graph}', 0)",
+        f"DENY TRAVERSE ON GRAPH {graph} NODES Person TO of_{users[2]}",
         f"FORK GRAPH {graph} AS {graph}_next",
         f"ALTER ALIAS {graph}_shop SET DATABASE TARGET {graph}_next",
         f"CALL graph.rename('{graph}', '{graph}_old')",
+        f"CALL tenant.assignGraph('main', '{graph}_old')",
         f"DROP DATABASE {graph}_old",
     ]:
         site.run("system", text)
@@ -78,15 +80,31 @@ def test_nothing_that_happens_later_changes_the_audit_of_a_period(site, graph, u
     site.program.refuses("that you may audit", f"audit {graph} {period} {site.credential(user('auditor', tenant='globex'))}")
 
 
-def test_the_trail_of_a_dropped_graph_can_be_longer_than_an_entry_of_the_log(site, graph, user):
+def test_the_trail_of_a_dropped_graph_can_be_longer_than_an_entry_of_the_log(site, graph):
     purposes = [f"{number:04}" * 1_000 for number in range(1_100)]
     with site.connect() as driver, driver.session(database=graph) as session:
         for purpose in purposes:
             session.run(neo4j.Query("RETURN 1", metadata={"purpose": purpose})).consume()
-    site.run("system", "CREATE ROLE clerk", f"DENY TRAVERSE ON GRAPH {graph} NODES Person TO clerk", f"DROP DATABASE {graph}")
+    site.run("system", f"DROP DATABASE {graph}")
     assert [(row["purpose"], row["rows"]) for row in site.program.rows(f"audit {graph}")] == [(purpose, 1) for purpose in purposes]
-    # A policy may have restricted the auditor.
-    assert {row["rows"] for row in site.program.rows(f"audit {graph} {site.credential(user('auditor'))}")} == {0}
+
+
+def test_what_reads_for_a_user_leaves_one_receipt_that_names_the_user(site, graph, user):
+    program, officer = site.program, user(f"ERASE ON GRAPH {graph}", f"MATCH {{*}} ON GRAPH {graph}")
+    program.run(f"erase {graph} --dry-run {site.credential(officer)} --subject", "MATCH (p:Person {name: 'Name 7'}) RETURN p")
+    program.refuses("read-past", f"query {graph} --as-of {now()} --purpose past {site.credential(officer)}", COUNT)
+    own = [(row["query"], row["purpose"]) for row in program.rows(f"receipts list {graph}") if row["user"] == officer]
+    assert own == [("CALL erasure.request('******')", None), (COUNT, "past")]
+    for _ in range(20):
+        ask(site, officer, graph)
+    program.run(f"audit {graph} --export once")
+    assert sum(row["answers"] for row in program.rows(f"audit {graph} --user admin")) < 10
+
+
+def test_the_audit_of_a_backup_ends_with_the_backup(site, graph):
+    site.program.run(f"backup create {site.program.folder / 'backup'}")
+    assert [gap["reason"] for gap in site.program.on("backup").rows(f"audit {graph} --report gaps")][-1].startswith("this is a backup")
+    site.program.on("backup").refuses("a backup has no key", f"audit {graph} --export unsigned")
 
 
 def test_an_unknown_name_is_an_error(site, graph):
@@ -167,10 +185,11 @@ def test_a_killed_server_leaves_a_gap_and_a_stopped_one_does_not(site, graph):
     site.server.start()
     ask(site, "admin", graph)
     site.server.kill()
-    assert "ended abruptly" in gaps(site, f"{graph} --from {start}")[-1]
+    noticed = site.program.rows(f"audit {graph} --from {start} --report gaps")
+    assert "ended abruptly" in noticed[-1]["reason"]
     site.server.start()
     wait_for("the gap to be recorded", lambda: not list((site.program.folder / "data").glob("receipts.*")))
-    assert "ended abruptly" in gaps(site, f"{graph} --from {start}")[-1]
+    assert site.program.rows(f"audit {graph} --from {start} --report gaps") == noticed
     assert site.server.stop() == 0
     site.program.run("verify --store")
     site.server.start()

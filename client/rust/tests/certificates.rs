@@ -186,9 +186,8 @@ async fn certificates_of_both_ends_are_exchanged_without_a_restart() -> Result<(
     let next = clients.client("ana")?;
     let after = || case.log_in(&next).ca_certificate(servers.pem());
     let after = until_let_in(after).await?;
-    for client in [&before, &after] {
-        assert_eq!(user_of(client).await?, "ana", "who is connected stays");
-    }
+    assert_eq!(user_of(&after).await?, "ana");
+    until_cut_off(&before).await;
     let refused = case.log_in(&next).connect().await;
     assert!(
         matches!(refused, Err(Error::Untrusted { .. })),
@@ -221,7 +220,7 @@ async fn certificates_that_were_revoked_are_refused_from_then_on() -> Result<(),
     assert!(is_turned_away(&refused), "{refused:?}");
     let ana = case.log_in(&kept).connect().await?;
     assert_eq!(user_of(&ana).await?, "ana");
-    assert_eq!(user_of(&before).await?, "ana", "who is connected stays");
+    until_cut_off(&before).await;
 
     // What is no list changes nothing; one of another authority says nothing of this one.
     std::fs::write(path, "nothing")?;
@@ -236,4 +235,14 @@ async fn certificates_that_were_revoked_are_refused_from_then_on() -> Result<(),
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     Ok(())
+}
+
+/// Waits until the open connection of a client has been closed, and no new one is accepted.
+async fn until_cut_off(client: &Client) {
+    let mut tries = 0;
+    while user_of(client).await.is_ok() {
+        assert!(tries < 120, "the client is still connected");
+        tries += 1;
+        tokio::time::sleep(Duration::from_millis(500)).await;
+    }
 }

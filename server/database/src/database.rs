@@ -377,6 +377,7 @@ impl Database {
         });
         procedures::register(&database);
         receipts::register(&database);
+        database.notice_interruptions();
         jobs::register(&database);
         residency::register(&database);
         // In a cluster that was done before, and the thread for the places of graphs removes what was dropped.

@@ -1,5 +1,6 @@
 //! What the procedures and the task share.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -32,6 +33,8 @@ pub struct Custody {
     pub(crate) changing: Mutex<()>,
     /// Held while the backup of the keyring is written, so that an older one is never written after a newer one.
     pub(crate) backing_up: Mutex<keyring::Probes>,
+    /// Whether a restored database has got the deferred erasures that the backup of the keyring knows.
+    pub(crate) has_recovered: AtomicBool,
 }
 
 /// Legal holds, erasure, the backup of the keyring, and escrow.
@@ -72,6 +75,7 @@ impl Custody {
                 .is_some_and(|it| it.tokens_can_give(OMBUDSPERSON)),
             changing: Mutex::default(),
             backing_up: Mutex::default(),
+            has_recovered: AtomicBool::default(),
         });
         let declared = [
             holds::procedures(),
@@ -98,7 +102,7 @@ impl Custody {
         registry.outdated_by_restore(Outdated {
             what: "erasures",
             pattern: "(:Erasure)",
-            advice: "Request again the later erasures that were still deferred, and restore the keyring; see erasure.list().",
+            advice: "Restore the keyring, which also brings back the later erasures that were still deferred; see erasure.list().",
         });
         let own = Arc::clone(&custody);
         registry.at_confirmation(move |database, moment| {
@@ -114,7 +118,10 @@ impl Custody {
         let cancelling = Arc::clone(&custody);
         registry.durable_job_kind(erasure::job::KIND, move |database, job, by| {
             let _changing = cancelling.changing.lock();
-            erasure::job::cancel(database, job, by)
+            erasure::job::cancel(database, job, by)?;
+            // The upkeep tries again to save the cancellation, and reports a failure.
+            let _ = keyring::maintain(&cancelling, database);
+            Ok(())
         });
         let answering = Arc::clone(&custody);
         registry.answer(keyring::TOPIC, move |member, question| {
@@ -144,7 +151,9 @@ impl Custody {
         let changed = {
             let _changing = self.changing.lock();
             holds::reconcile(&database).and_then(|()| match database.leads() {
-                true => erasure::carry_out_deferred(&database).and(texts::expire(&database)),
+                true => erasure::deferred::recover(self, &database)
+                    .and_then(|()| erasure::carry_out_deferred(&database))
+                    .and(texts::expire(&database)),
                 false => Ok(()),
             })
         };

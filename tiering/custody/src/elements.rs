@@ -4,7 +4,9 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use retrograph_engine::{Control, Parameters, QueryError, Refusal, RowSink, RunOptions, Views};
+use retrograph_engine::{
+    Control, Origin, Parameters, QueryError, Refusal, RowSink, RunOptions, Views,
+};
 use retrograph_graph::ids::ElementId;
 use retrograph_graph::value::{Map, Value};
 use retrograph_graph::{Graph, GraphError};
@@ -95,6 +97,11 @@ pub(crate) fn find(
         is_read_only: true,
         // The number of elements, and the text of an error, tell of the data.
         authorizer: user.map(|user| Arc::new(user) as _),
+        commit: call.by(call.name.to_owned()),
+        origin: Origin {
+            database: Some(name.as_str().into()),
+            ..call.context.caller.origin.clone()
+        },
         cancel: ending.cancel,
         timeout: ending.timeout,
         ..RunOptions::default()
@@ -104,8 +111,7 @@ pub(crate) fn find(
         limit,
     };
     call.database
-        .engine()
-        .run(graph, text, &parameters, &options, &mut found)?;
+        .run_argument(graph, (call.name, text), &parameters, &options, &mut found)?;
     if found.elements.is_empty() {
         return Err(refused(
             "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones. \

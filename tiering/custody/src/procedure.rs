@@ -20,6 +20,8 @@ use crate::Custody;
 
 /// A call that is allowed.
 pub(crate) struct Call<'a, 'c> {
+    /// The name of the procedure.
+    pub name: &'static str,
     pub custody: &'a Custody,
     pub database: &'a Database,
     pub context: &'a CallContext<'c>,
@@ -138,9 +140,10 @@ impl Declared {
         let signature = Signature::new(self.needs, self.name, self.description)
             .takes_all(&self.parameters, self.required)
             .gives_all(&self.results);
-        let (custody, body) = (Arc::clone(custody), self.body);
+        let (name, custody, body) = (self.name, Arc::clone(custody), self.body);
         registry.procedure(signature, UnderPolicy::Checked, move |call| {
             body(&Call {
+                name,
                 custody: &custody,
                 database: call.database,
                 context: call.context,

@@ -276,7 +276,7 @@ fn mistakes_are_refused_and_erase_nothing() {
     ] {
         site.refuses(Some("root"), "system", &text, words);
     }
-    site.refuses(Some("ana"), "system", &format!("{all})"), "admin");
+    site.refuses(Some("ana"), "system", &format!("{all})"), "action `erase`");
     assert_eq!(
         site.user(
             "root",

@@ -100,7 +100,12 @@ fn a_release_takes_a_second_person_and_a_valid_approval() {
         &release(&hold, "null"),
         "give a reason",
     );
-    site.refuses(Some("olga"), "system", &release(&hold, "'closed'"), "admin");
+    site.refuses(
+        Some("olga"),
+        "system",
+        &release(&hold, "'closed'"),
+        "action `hold`",
+    );
     let approval = ask(&hold);
     assert_eq!(ask(&hold), approval);
 
@@ -250,4 +255,38 @@ fn a_restored_graph_keeps_its_holds_and_a_restored_database_waits_for_a_confirma
     assert_eq!(restored.user("root", confirm), "1");
     assert_eq!(restored.emails("g"), "p1@example.org;null;p3@example.org");
     assert_eq!(site.saved_keyring("keys").epoch(), 2);
+}
+
+#[test]
+fn a_restore_forgets_neither_a_later_deferred_erasure_nor_its_hold_nor_a_cancellation() {
+    let site = Site::with_people();
+    let person = |id| format!("{{query: 'MATCH (p:Person) WHERE p.id IN {id} RETURN p'}}");
+    let early = site.hold("g", &person("[1, 3]"));
+    site.erase("g", 3);
+    let cancelled = site.user("root", "CALL erasure.list() YIELD id");
+    site.back_up();
+    let late = site.hold("g", &person("[2]"));
+    for id in [1, 2] {
+        assert!(site.erase("g", id).contains("deferred"));
+    }
+    let job = site.user(
+        "root",
+        &format!("CALL job.list() YIELD id WHERE id CONTAINS '{cancelled}' RETURN id"),
+    );
+    site.user("root", &format!("CALL job.cancel('{job}')"));
+
+    let restored = site.restored();
+    restored.restore_keyring();
+    restored.user("root", "CALL restore.confirm()");
+    restored.release(&early);
+    assert_eq!(restored.emails("g"), "null;p2@example.org;p3@example.org");
+    assert_eq!(
+        restored.user("root", "CALL erasure.list() YIELD state"),
+        "deferred;final;cancelled"
+    );
+    assert!(
+        restored
+            .user("root", "CALL erasure.list() YIELD waitsFor")
+            .contains(&late)
+    );
 }

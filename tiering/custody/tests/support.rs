@@ -381,8 +381,10 @@ impl Site {
 
     /// The one backup of the keyring in a folder, opened by the custodians.
     pub fn saved_keyring(&self, folder: &str) -> Keyring {
-        let [file] = &files(&self.path(folder))[..] else {
-            panic!("{:?}", files(&self.path(folder)));
+        let mut found = files(&self.path(folder));
+        found.retain(|file| file.extension().is_some_and(|it| it == "escrow"));
+        let [file] = &found[..] else {
+            panic!("{found:?}");
         };
         let envelope = Envelope::decode(&fs::read(file).unwrap()).unwrap();
         Keyring::decode(&envelope.open(self.outside.custodians.each_ref()).unwrap()).unwrap()

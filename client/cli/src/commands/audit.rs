@@ -108,11 +108,11 @@ fn ask(place: &Place, arguments: &AuditArguments) -> Result<Report, Failure> {
         "statement",
         &mut |row| {
             taken = match (&row[..], &mut pack) {
-                ([Value::String(line), _], Some(pack)) => {
-                    report.add(line).and_then(|_| pack.add(line))
-                }
-                ([Value::String(line), _], None) => report.add(line).map(drop),
-                ([_, Value::String(note)], Some(pack)) => {
+                ([Value::String(line), _, receipt, opening], Some(pack)) => report
+                    .add(line)
+                    .and_then(|read| pack.add(line, &read, [receipt, opening])),
+                ([Value::String(line), ..], None) => report.add(line).map(drop),
+                ([_, Value::String(note), ..], Some(pack)) => {
                     pack.sign(note);
                     Ok(())
                 }
@@ -127,7 +127,7 @@ fn ask(place: &Place, arguments: &AuditArguments) -> Result<Report, Failure> {
         }
         (listed, _) => listed.and(taken)?,
     }
-    pack.map_or(Ok(()), |pack| pack.finish(&mut *session))?;
+    pack.map_or(Ok(()), |pack| pack.finish(&*session))?;
     Ok(report)
 }
 
@@ -145,6 +145,6 @@ fn options(arguments: &AuditArguments) -> Value {
         ("user", text(&arguments.user)),
         ("tenant", text(&arguments.tenant)),
         ("purpose", text(&arguments.purpose)),
-        ("signed", Value::Bool(arguments.export.is_some())),
+        ("proofs", Value::Bool(arguments.export.is_some())),
     ])
 }

@@ -338,7 +338,16 @@ impl Conversation for Remote {
     fn travel(&mut self, moment: Moment) -> Result<(), Failure> {
         self.refuse_in_transaction("change the moment")?;
         if let (Some(graph), true) = (&self.graph, moment != Moment::Now) {
-            self.connection.wait(graph.labels(instant(moment)))?;
+            // An explained query leaves no receipt. A user who may not read the past is refused with the statement, which has one.
+            let probe = graph
+                .query("EXPLAIN CALL db.ping()")
+                .at(instant(moment))
+                .read_only();
+            match self.connection.wait(probe.fetch_all()) {
+                Err(Stopped::Failed(error))
+                    if error.code() == Some(ErrorCode::Forbidden.reason()) => {}
+                found => drop(found?),
+            }
         }
         self.moment = moment;
         Ok(())

@@ -171,7 +171,7 @@ fn a_pack_gives_the_spending_and_a_restore_freezes_the_budgets_until_two_people_
     assert!(
         server
             .retrograph
-            .run(&["audit", "--pack", "pack"])
+            .run(&["audit", "--pack", "pack", "--log-key", "data/signing.pub"])
             .failure(1)
             .contains("proves nothing")
     );

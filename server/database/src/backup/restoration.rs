@@ -176,7 +176,7 @@ impl Database {
         self.is_unserved_backup() || !self.unconfirmed().is_ok_and(|found| found.is_none())
     }
 
-    fn is_unserved_backup(&self) -> bool {
+    pub(crate) fn is_unserved_backup(&self) -> bool {
         self.is_read_only() && Self::is_backup(self.path())
     }
 

@@ -82,6 +82,11 @@ impl Default for Numbers {
 }
 
 impl Numbers {
+    /// The time of the last answer.
+    pub fn last_time(&self) -> i64 {
+        self.given.lock().time
+    }
+
     /// Uses up a number for an answer that gets no statement.
     pub fn skip(&self, graph: &Graph) {
         if let Some(identity) = graph.identity() {

@@ -9,7 +9,6 @@ mod answered;
 mod attribution;
 mod audit;
 mod disclosure;
-mod interruptions;
 mod key_procedures;
 mod keys;
 mod ledgers;
@@ -20,7 +19,6 @@ mod ownership;
 mod pins;
 mod policy;
 pub(crate) mod procedures;
-mod queue;
 mod recorded_policy;
 pub(crate) mod records;
 mod releases;
@@ -33,9 +31,11 @@ mod spend;
 mod traffic;
 mod values;
 
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, OnceLock};
 
 use retrograph_cypher::Concealed;
+use retrograph_cypher::ast::StatementMode;
 use retrograph_engine::plan::corrected::SEMANTICS;
 use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_engine::{
@@ -89,6 +89,8 @@ pub(crate) struct Receipts {
     keys: SigningKeys,
     heads: Heads,
     numbers: Numbers,
+    /// The instant in this member's last record of its progress.
+    progress_recorded: AtomicI64,
     save_elsewhere: OnceLock<audit::SaveElsewhere>,
 }
 
@@ -204,6 +206,12 @@ fn no_receipt(cause: &dyn std::error::Error, committed: Option<Version>) -> Quer
     .into()
 }
 
+/// Whether a statement only asks for its plan. It has no answer, so its refusal has no receipt either.
+fn is_explained(text: &str) -> bool {
+    retrograph_cypher::parse(text)
+        .is_ok_and(|statement| statement.mode == Some(StatementMode::Explain))
+}
+
 /// The epoch of the policies that concern a caller now, for an answer that has no summary.
 fn policy_epoch(authorizer: Option<&dyn Authorizer>) -> u64 {
     let restriction = authorizer.and_then(|it| it.view(&ViewRequest::READING).ok());
@@ -274,6 +282,44 @@ impl Database {
         options: &RunOptions,
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), QueryError> {
+        self.run_as(wanted, scope, (text, None), parameters, options, sink)
+    }
+
+    /// Runs a query that a procedure was given, and whose text must not be kept. A receipt names the call in its place.
+    ///
+    /// # Errors
+    /// The query failed, or its answer cannot be stated.
+    pub fn run_argument(
+        &self,
+        graph: &Arc<Graph>,
+        (procedure, text): (&str, &str),
+        parameters: &Parameters,
+        options: &RunOptions,
+        sink: &mut dyn RowSink,
+    ) -> Result<Summary, QueryError> {
+        let call = format!("CALL {procedure}('******')");
+        Ok(self
+            .run_as(
+                Wanted::Nothing,
+                Scope::Alone(graph),
+                (text, Some(&call)),
+                parameters,
+                options,
+                sink,
+            )?
+            .0)
+    }
+
+    /// Runs a statement, whose receipt may have another text and then has no parameters.
+    fn run_as(
+        &self,
+        wanted: Wanted,
+        scope: Scope<'_>,
+        (text, other_text): (&str, Option<&str>),
+        parameters: &Parameters,
+        options: &RunOptions,
+        sink: &mut dyn RowSink,
+    ) -> Result<(Summary, Option<Receipt>), QueryError> {
         let (graph, wants_receipt) = (scope.graph(), wanted != Wanted::Nothing);
         let begun_with = match scope {
             Scope::Alone(_) => options,
@@ -313,7 +359,9 @@ impl Database {
         let now = options.now.unwrap_or_else(|| MachineClock.now());
         let (sealing, stripped) = (
             Sealing::of(graph, text, parameters),
-            sealed::without_openings(parameters),
+            other_text
+                .map(|_| Parameters::new())
+                .or_else(|| sealed::without_openings(parameters)),
         );
         if is_drawn && sealing.is_some() && !self.is_unconfirmed() {
             self.keyring()
@@ -333,7 +381,7 @@ impl Database {
         let spent = || slot.as_ref().and_then(|slot| slot.get());
         let asked = |parameters, is_refused| Asked {
             graph: Arc::clone(graph),
-            text: text.to_owned(),
+            text: other_text.unwrap_or(text).to_owned(),
             parameters: attribution::parameters_with(parameters, begun_with, spent(), is_refused),
             principal: Arc::clone(&commit.actor),
             purpose: commit.purpose.clone(),
@@ -359,9 +407,9 @@ impl Database {
                     error.code(),
                     ErrorCode::Forbidden | ErrorCode::PrivacyBudgetExceeded
                 );
-                let Some(version) =
-                    version.or_else(|| (has_read || is_drawn && is_refused).then(latest))
-                else {
+                let Some(version) = version.or_else(|| {
+                    (has_read || is_drawn && is_refused && !is_explained(text)).then(latest)
+                }) else {
                     return Err(error);
                 };
                 // It may have failed before it came to the subject that its text names.
@@ -545,11 +593,7 @@ impl Database {
         }
         push(&self.receipts.outbox)?;
         // The file that was made when the query was admitted may have gone meanwhile.
-        self.receipts
-            .outbox
-            .pending()
-            .create(self.path())
-            .map_err(ReceiptError::Pending)
+        self.receipts.outbox.note_pending(self.path())
     }
 
     /// Waits until what is to be stated soon is, though not for ever.

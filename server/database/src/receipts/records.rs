@@ -7,8 +7,9 @@
 //! tree head  f1 ‖ hash of the ledger's name(7) ‖ size(8)     the three lines of the head
 //! key        f2 ‖ hash of the note(15)                       the signed note
 //! job        f3 ‖ …                                          in the ledger of its graph, see `jobs`
-//! gap        f4 ‖ instant(8)                                 see `interruptions`
+//! gap        f4 ‖ instant(8)                                 see `outbox::interruptions`
 //! trail      f5 ‖ …                                          see `audit::saved`
+//! progress   f6 ‖ …                                          see `outbox::progress`
 //! ```
 
 use std::collections::HashSet;
@@ -37,6 +38,7 @@ pub(crate) const LAST_SIGNED: [u8; 16] = id_of(&[KEY], 0xff);
 pub(crate) const JOB: u8 = 0xf3;
 pub(super) const INTERRUPTION: u8 = 0xf4;
 pub(super) const SAVED_TRAIL: u8 = 0xf5;
+pub(super) const PROGRESS: u8 = 0xf6;
 
 /// How often tree heads are recorded, of ledgers that have grown.
 const PERIOD: Duration = Duration::from_secs(5);
@@ -114,10 +116,14 @@ impl Database {
         Ok(self.receipts.outbox.push(unsent)?)
     }
 
-    /// Has the heads of the graphs recorded that this member leads, its interruptions, and the notes about its keys; the first time that
+    /// Has the heads of the graphs recorded that this member leads, its progress and interruptions, and the notes about its keys; the first time that
     /// makes its key. `sent` is kept from one time to the next.
-    fn record_all(&self, sent: &mut HashSet<[u8; 16]>) -> Result<(), ReceiptError> {
-        let mut due = Vec::new();
+    fn record_all(
+        &self,
+        sent: &mut HashSet<[u8; 16]>,
+        is_stopping: bool,
+    ) -> Result<(), ReceiptError> {
+        let mut due = Vec::from_iter(self.due_progress(is_stopping));
         for (_, group) in self.open_groups() {
             let graph = group.graph();
             let is_due = graph.is_leading() && !Arc::ptr_eq(graph, self.system.graph());
@@ -192,7 +198,8 @@ pub fn keep_records(database: &Arc<Database>) -> std::io::Result<Task> {
         .with_last_round()
         .warns("tree heads and keys cannot be recorded");
     let (own, mut sent) = (Arc::clone(database), HashSet::new());
-    database.tasks.start(schedule, move |_| {
-        own.record_all(&mut sent).map_err(|error| chain(&error))
+    database.tasks.start(schedule, move |round| {
+        own.record_all(&mut sent, round.is_last)
+            .map_err(|error| chain(&error))
     })
 }

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::{Parameters, QueryError};
+use retrograph_graph::Graph;
+use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_receipt::{Answer, Opening, Plan, ReceiptId, RowOrder, Secret};
 
@@ -36,9 +38,14 @@ impl Release {
     /// Notes that an opening is shown.
     pub fn add(&mut self, id: ReceiptId, opening: &Opening) {
         if opening.principal != self.actor {
-            self.ids.row().text_of(id);
-            self.ids.end_row();
+            self.add_id(&id.to_string());
         }
+    }
+
+    /// The same for an opening of which only the id is at hand.
+    pub fn add_id(&mut self, id: &str) {
+        self.ids.row().text_of(id);
+        self.ids.end_row();
     }
 
     /// Has it stated as the answer of a call of a procedure, if anything was shown.
@@ -46,6 +53,22 @@ impl Release {
         self,
         database: &Database,
         context: &CallContext<'_>,
+        call: (&str, &[Value]),
+    ) -> Result<(), QueryError> {
+        self.state_in(
+            database,
+            context,
+            (ledger_of(database, context)?, context.read.version()),
+            call,
+        )
+    }
+
+    /// The same in the ledger of any graph, as an answer about one of its versions.
+    pub fn state_in(
+        self,
+        database: &Database,
+        context: &CallContext<'_>,
+        (graph, version): (Arc<Graph>, Version),
         (procedure, arguments): (&str, &[Value]),
     ) -> Result<(), QueryError> {
         let answer = self.ids.finish();
@@ -55,7 +78,6 @@ impl Release {
         let names: Vec<_> = (1..=arguments.len()).map(|at| format!("${at}")).collect();
         let keys = names.iter().map(|name| name[1..].to_owned());
         let parameters: Parameters = keys.zip(arguments.iter().cloned()).collect();
-        let graph = ledger_of(database, context)?;
         database
             .receipts
             .outbox
@@ -72,7 +94,7 @@ impl Release {
                 // The arguments and the rows are times and ids.
                 sealing: None,
             },
-            version: context.read.version(),
+            version,
             time: None,
             valid_at: None,
             policy_epoch: super::policy_epoch(context.caller.authorizer.as_deref()),

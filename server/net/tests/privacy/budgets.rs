@@ -123,7 +123,7 @@ fn alerts_are_raised_and_an_approved_appeal_is_used_once() {
         assert_tells(
             &scrape(fixture.http[0]),
             &format!(
-                "retrograph_privacy_budget_alerts_total{{graph=\"g\",scope=\"analyst\",holder=\"ana\",level=\"{level}\"}} 1"
+                "retrograph_privacy_budget_alerts_total{{graph=\"g\",scope=\"tenant\",holder=\"main\",level=\"{level}\"}} 1"
             ),
         );
     }

@@ -7,6 +7,7 @@
 //! The state `partial` is not stored. It is shown in place of `erased` and `final` if something [remains] that gives a value back.
 
 mod approval;
+pub(crate) mod deferred;
 pub(crate) mod job;
 mod moved;
 mod procedures;
@@ -55,6 +56,8 @@ record! {
         "requested" => requested: SystemTime,
         /// Whether a second person has approved it.
         "isApproved" => is_approved: Option<bool>,
+        /// For an erasure that was [recovered](deferred) after a restore: the holds that deferred it, and that the restore has lost.
+        "lostHolds" => lost_holds: Option<Vec<Arc<str>>>,
         "state" => state: Arc<str>,
         "epoch" => epoch: Option<u64>,
         "erased" => erased: Option<SystemTime>,
@@ -91,7 +94,10 @@ fn state(erasure: &Erasure) -> Arc<str> {
 /// in a fork meanwhile.
 fn reached_now(database: &Database, erasure: Erasure) -> Result<Erasure, QueryError> {
     let mut listed = database.graphs().map_err(failed)?.into_iter();
-    let Some(info) = listed.find(|info| info.group == erasure.group) else {
+    // The ids in an erasure from after the restored moment may have gone to other elements.
+    let Some(info) =
+        listed.find(|info| info.group == erasure.group && erasure.lost_holds.is_none())
+    else {
         return Ok(erasure);
     };
     let elements = erasure
@@ -124,8 +130,11 @@ fn keys_of(erasure: &Erasure) -> Result<Vec<KeyRange>, QueryError> {
     KeyRange::decode_all(&erasure.keys).ok_or_else(|| damaged_record("Erasure", "keys"))
 }
 
-/// What an erasure has to wait for.
-fn obstacles(records: &Records<'_>, erasure: &Erasure) -> Result<Vec<String>, QueryError> {
+/// The holds in force that cover an erasure.
+fn covering_holds(
+    records: &Records<'_>,
+    erasure: &Erasure,
+) -> Result<Vec<holds::Terms>, QueryError> {
     let elements: HashSet<_> = erasure.elements.iter().collect();
     let mut holds = holds::active_in(records, erasure.family)?;
     // Any hold covers the query texts of its graph.
@@ -133,8 +142,16 @@ fn obstacles(records: &Records<'_>, erasure: &Erasure) -> Result<Vec<String>, Qu
         let covers = |held: &Vec<_>| held.iter().any(|element| elements.contains(element));
         erasure.text_domain.is_some() || hold.elements.as_ref().is_none_or(covers)
     });
-    let mut obstacles = Vec::from_iter(holds.iter().map(holds::named));
+    Ok(holds)
+}
+
+/// What an erasure has to wait for.
+fn obstacles(records: &Records<'_>, erasure: &Erasure) -> Result<Vec<String>, QueryError> {
+    let mut obstacles = Vec::from_iter(covering_holds(records, erasure)?.iter().map(holds::named));
     obstacles.dedup();
+    obstacles.extend(erasure.lost_holds.iter().flatten().map(|id| {
+        format!("legal hold {id}, which the restore has lost: place it again if it still stands, request the erasure again, and cancel this one")
+    }));
     let unconfirmed = records.run("MATCH (:UnconfirmedHolds) RETURN {found: true}", [])?;
     obstacles.extend(
         unconfirmed

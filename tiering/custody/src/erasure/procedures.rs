@@ -246,6 +246,7 @@ fn requested(call: &Call<'_, '_>, options: &Map) -> Result<Erasure, QueryError> 
         written_off: None,
         earlier_backups: None,
         is_approved: None,
+        lost_holds: None,
     })
 }
 
@@ -261,6 +262,12 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     if is_set(&options, "dryRun")? {
         let mut row = row(database, &erasure, None)?;
         (row[0], row[2]) = (Value::Null, "dry run".into());
+        if caller.authorizer.is_some()
+            && approval::needed(&database.records()?, &erasure, caller)?.is_some()
+        {
+            let others = waits_for(database, &erasure, None)?.into_iter();
+            row[6] = list_of(others.chain(["the approval of an ombudsperson".to_owned()]));
+        }
         return Ok(vec![row]);
     }
     let changing = call.custody.changing.lock();
@@ -290,6 +297,9 @@ fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         trouble = keyring::maintain(call.custody, database)
             .err()
             .map(|error| chain(&error));
+    } else {
+        // The upkeep tries again to save the request beside the keyring's backup, and reports a failure.
+        let _ = keyring::maintain(call.custody, database);
     }
     let stored = database
         .records()?

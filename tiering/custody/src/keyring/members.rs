@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Settings, backup, holders, settings, text_of};
 use crate::Custody;
+use crate::erasure::deferred;
 
 /// The topic of the questions that members have for each other about the keyring.
 pub(crate) const TOPIC: &str = "keyring";
@@ -120,6 +121,8 @@ pub(super) fn settle(custody: &Custody, database: &Database) -> Result<Settled, 
         .map_err(text_of)?;
     let written = backup::write(custody, &keyring, &settings, &mut probes)?;
     backup::remove_former(custody, &keyring, (&settings, &written), &mut probes)?;
+    deferred::save(database, &(custody.open_store)(&settings.backup)?, &keyring)
+        .map_err(text_of)?;
     backup::check_soft_delete(&settings)?;
     Ok(Settled {
         epoch: keyring.epoch(),

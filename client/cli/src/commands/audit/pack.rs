@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, BufWriter, Write as _};
+use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use retrograph_graph::ids::SystemTime;
@@ -14,10 +14,8 @@ use retrograph_verify::{PublicKey, check};
 use sha2::{Digest as _, Sha256};
 
 use super::report::Report;
-use crate::conversation::Conversation;
-use crate::evidence::{
-    self, fetch, opening_of, read, read_text, verifier_keys, worthless, write_file,
-};
+use crate::conversation::{Conversation, Proof};
+use crate::evidence::{self, opening_of, read, read_text, verifier_keys, worthless, write_file};
 use crate::failure::Failure;
 use crate::moment::format_instant;
 use crate::progress::Progress;
@@ -42,8 +40,10 @@ fn receipt_file(folder: &Path, entry: &AuditEntry) -> Result<PathBuf, Failure> {
 pub(super) struct NewPack {
     folder: PathBuf,
     inventory: BufWriter<File>,
-    lines: u64,
+    receipts: u64,
     note: String,
+    /// It is taken when the pack is finished.
+    progress: Option<Progress>,
     is_finished: bool,
 }
 
@@ -57,16 +57,40 @@ impl NewPack {
         Ok(Self {
             folder: folder.to_owned(),
             inventory: BufWriter::new(inventory.map_err(unwritable(folder))?),
-            lines: 0,
+            receipts: 0,
             note: String::new(),
+            progress: Some(Progress::without_end("exporting")),
             is_finished: false,
         })
     }
 
-    /// Adds a line to the inventory.
-    pub fn add(&mut self, line: &str) -> Result<(), Failure> {
-        self.lines += 1;
-        writeln!(self.inventory, "{line}").map_err(unwritable(&self.folder))
+    /// Adds a line to the inventory, and writes the receipt and the opening that have come with it.
+    pub fn add(
+        &mut self,
+        text: &str,
+        line: &InventoryLine,
+        proof: [&Value; 2],
+    ) -> Result<(), Failure> {
+        writeln!(self.inventory, "{text}").map_err(unwritable(&self.folder))?;
+        let (InventoryLine::Receipt(entry), [Value::Bytes(receipt), opening]) = (line, proof)
+        else {
+            return Ok(());
+        };
+        self.receipts += 1;
+        if let Some(progress) = &mut self.progress {
+            progress.set(0, 0, || terminal::count(self.receipts, "receipt"));
+        }
+        let path = receipt_file(&self.folder, entry)?;
+        match opening {
+            Value::Bytes(opening) => evidence::write(
+                &path,
+                &Proof {
+                    receipt: receipt.to_vec(),
+                    opening: opening.to_vec(),
+                },
+            ),
+            _ => write_file(&path, receipt),
+        }
     }
 
     /// Takes the note that signs the inventory.
@@ -74,22 +98,13 @@ impl NewPack {
         note.clone_into(&mut self.note);
     }
 
-    /// Fetches what the inventory lists. The note comes last, so that the pack of a killed command does not verify.
-    pub fn finish(mut self, session: &mut dyn Conversation) -> Result<(), Failure> {
-        let (folder, mut progress, mut count) = (&self.folder, Progress::new("exporting"), 0);
-        let lines = self
-            .inventory
-            .flush()
-            .and_then(|()| File::open(folder.join(INVENTORY)));
-        for (done, line) in (0..).zip(BufReader::new(lines.map_err(unwritable(folder))?).lines()) {
-            if let Ok(InventoryLine::Receipt(entry)) =
-                serde_json::from_str(&line.map_err(unwritable(folder))?)
-            {
-                progress.set(done, self.lines, || entry.id.clone());
-                count += u64::from(export(session, folder, &entry)?);
-            }
+    /// Writes the other files. The note comes last, so that the pack of a killed command does not verify.
+    pub fn finish(mut self, session: &dyn Conversation) -> Result<(), Failure> {
+        let (folder, count) = (&self.folder, self.receipts);
+        self.inventory.flush().map_err(unwritable(folder))?;
+        if let Some(progress) = self.progress.take() {
+            progress.finish();
         }
-        progress.finish();
         let mut keys = String::new();
         session.each_row("CALL graph.receiptKeys()", "statement", &mut |row| {
             if let [Value::String(key)] = &row[..] {
@@ -121,34 +136,6 @@ impl Drop for NewPack {
             let _ = fs::remove_dir_all(&self.folder);
         }
     }
-}
-
-/// Writes the files of an entry. Returns false if it has none, because its graph was dropped.
-fn export(
-    session: &mut dyn Conversation,
-    folder: &Path,
-    entry: &AuditEntry,
-) -> Result<bool, Failure> {
-    let Some(graph) = &entry.graph else {
-        return Ok(false);
-    };
-    if session.graph_name() != Some(graph) {
-        session.use_graph(graph)?;
-    }
-    let proof = fetch(session, entry.id.as_str().into())?
-        .filter(|proof| !entry.has_opening || !proof.opening.is_empty());
-    let gone = || {
-        Failure::new(format!(
-            "the receipt {} or its opening has gone during the export; export again",
-            entry.id
-        ))
-    };
-    let (proof, path) = (proof.ok_or_else(gone)?, receipt_file(folder, entry)?);
-    match entry.has_opening {
-        true => evidence::write(&path, &proof)?,
-        false => write_file(&path, &proof.receipt)?,
-    }
-    Ok(true)
 }
 
 /// Verifies the inventory of a pack and every file that it lists, and returns the report.
@@ -187,7 +174,7 @@ pub(super) fn verify(folder: &Path, key: &Path) -> Result<Report, Failure> {
         ));
     }
     terminal::remark(&format!(
-        "verified the inventory and {} of {scope}",
+        "verified the inventory of {scope}, and the files of {}",
         terminal::count(listed.len() as u64, "receipt")
     ));
     Ok(report)

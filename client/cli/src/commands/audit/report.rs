@@ -42,8 +42,8 @@ type NullsLast = (bool, Option<Arc<str>>);
 /// The sums of the lines so far.
 #[derive(Default)]
 pub(super) struct Report {
-    /// By user, purpose and impersonated user.
-    answers: BTreeMap<[NullsLast; 3], Answers>,
+    /// By user, purpose, impersonated user and tenant.
+    answers: BTreeMap<[NullsLast; 4], Answers>,
     /// By month, tenant, analyst and purpose.
     spending: BTreeMap<[String; 4], Vec<Spending>>,
     gaps: Vec<Gap>,
@@ -70,8 +70,13 @@ impl Report {
     }
 
     fn add_entry(&mut self, entry: &AuditEntry) {
-        let key = [&entry.user, &entry.purpose, &entry.on_behalf_of]
-            .map(|text| (text.is_none(), text.clone()));
+        let key = [
+            &entry.user,
+            &entry.purpose,
+            &entry.on_behalf_of,
+            &entry.tenant,
+        ]
+        .map(|text| (text.is_none(), text.clone()));
         let (sums, time) = (self.answers.entry(key).or_default(), entry.answered_at);
         sums.answers += i64::from(!entry.is_refused);
         sums.refused += i64::from(entry.is_refused);
@@ -122,7 +127,7 @@ impl Report {
         }
         if self.bare > 0 {
             terminal::complain(&format!(
-                "the sums lack the rows of {}: of a dropped graph that had policies, or of an earlier release whose openings are gone",
+                "the sums lack the rows and the spending of {} of an earlier release, whose openings are gone",
                 terminal::count(self.bare, "receipt")
             ));
         }
@@ -140,9 +145,10 @@ impl Report {
             "last",
             "refused",
             "onBehalfOf",
+            "tenant",
         ];
         let rows = self.answers.iter().map(|(key, sums)| {
-            let [user, purpose, on_behalf_of] = key
+            let [user, purpose, on_behalf_of, tenant] = key
                 .clone()
                 .map(|(_, text)| text.map_or(Value::Null, Value::String));
             let [answers, rows, ended_early, refused] =
@@ -158,6 +164,7 @@ impl Report {
                 instant(last),
                 refused,
                 on_behalf_of,
+                tenant,
             ]
         });
         print_table(format, &columns, rows)

@@ -3,11 +3,71 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use retrograph_engine::QueryError;
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_errors::chain;
 
-use super::graphs::AuditedGraph;
+use super::graphs::{AuditedGraph, Keeping};
 use super::{AuditEntry, Gap, Period};
+use crate::backup::marker::BackupNote;
 use crate::database::Database;
+
+/// The periods whose receipts may have been waiting on a member when it ended.
+fn lost_by_members(database: &Database) -> Result<Vec<(Period, String)>, QueryError> {
+    const MISSING: &str = "and the receipts of its last answers may be missing";
+    let interruptions = database
+        .interruptions()
+        .map_err(|error| error.of_query(None))?
+        .into_iter();
+    let ended = interruptions.map(|it| {
+        (
+            Period {
+                from: it.since,
+                to: it.noticed,
+            },
+            format!("a server ended abruptly or without a majority, {MISSING}"),
+        )
+    });
+    let silent = database.silent_members()?.into_iter();
+    Ok(ended
+        .chain(silent.map(|(member, period)| {
+            (
+                period,
+                format!("member {member} has stopped answering, {MISSING}"),
+            )
+        }))
+        .collect())
+}
+
+/// The periods that the graph of a group lacks because the database was restored, or is a backup.
+fn lost_by_copies(database: &Database, group: u64) -> Result<Vec<(Period, String)>, QueryError> {
+    let mut lost = Vec::new();
+    for restore in database
+        .records()?
+        .run("MATCH (r:Restore) RETURN r {.through, .time}", [])?
+    {
+        let period = restore
+            .optional_int("through")
+            .zip(restore.optional_int("time"));
+        lost.extend(period.map(|(from, to)| {
+            (
+                Period { from, to },
+                "the database was restored, and may lack the receipts of this period".to_owned(),
+            )
+        }));
+    }
+    if database.is_unserved_backup() {
+        let note = BackupNote::read(database.path())
+            .map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let from = note
+            .and_then(|note| Some(note.groups.get(&group)?.through))
+            .unwrap_or(0);
+        lost.push((
+            Period { from, to: i64::MAX },
+            "this is a backup, which has no later receipts".to_owned(),
+        ));
+    }
+    Ok(lost)
+}
 
 /// Collects the gaps within the period of an audit.
 pub(super) struct Gaps {
@@ -26,16 +86,16 @@ impl Gaps {
         }
     }
 
-    /// Notes a gap, as far as it lies in the period. One that continues the last one is joined to it.
+    /// Notes a gap, as far as it lies in the period. One that continues another is joined to it.
     pub fn add(&mut self, graph: &Arc<str>, period: Period, reason: &str) {
         let Some(Period { from, to }) = period.overlap(self.period) else {
             return;
         };
-        match self.found.last_mut() {
-            Some(last) if last.to == from && last.graph == *graph && last.reason == reason => {
-                last.to = to
-            }
-            _ => self.found.push(Gap {
+        // A graph has few kinds of gaps at one time, so the one before it is among the last.
+        let mut latest = self.found.iter_mut().rev().take(8);
+        match latest.find(|gap| gap.to == from && gap.graph == *graph && gap.reason == reason) {
+            Some(before) => before.to = to,
+            None => self.found.push(Gap {
                 from,
                 to,
                 graph: Arc::clone(graph),
@@ -44,59 +104,43 @@ impl Gaps {
         }
     }
 
-    /// Notes what `system` knows: when a graph did not keep all receipts, when a member ended abruptly, and what a restore has lost.
+    /// Notes what `system` knows of a graph, or of some periods of its life: when it did not keep all receipts, when a member may have
+    /// lost some, and what a backup or a restore lacks.
     pub fn add_known(
         &mut self,
         database: &Database,
         graph: &AuditedGraph,
+        only: Option<&[Period]>,
     ) -> Result<(), QueryError> {
-        for keeping in &graph.keeping {
+        let (lost_by_members, lost_by_copies) = (
+            lost_by_members(database)?,
+            lost_by_copies(database, graph.group)?,
+        );
+        let is_wanted = |keeping: &&Keeping| {
+            only.is_none_or(|periods| {
+                periods
+                    .iter()
+                    .any(|it| it.overlap(keeping.period).is_some())
+            })
+        };
+        for keeping in graph.keeping.iter().filter(is_wanted) {
             let reason = match keeping.share {
-                Some(share) if share >= 1.0 => continue,
-                Some(share) if share > 0.0 => format!(
+                Some(share) if share >= 1.0 => None,
+                Some(share) if share > 0.0 => Some(format!(
                     "receipts were kept for {} % of the answers",
                     (share * 1e8).round() / 1e6
-                ),
-                Some(_) => "receipts were kept only for some roles".to_owned(),
-                None => "receipts were kept only on request".to_owned(),
+                )),
+                Some(_) => Some("receipts were kept only for some roles".to_owned()),
+                None => Some("receipts were kept only on request".to_owned()),
             };
-            self.add(&graph.name, keeping.period, &reason);
-        }
-        for interruption in database
-            .interruptions()
-            .map_err(|error| error.of_query(None))?
-        {
-            let interrupted = Period {
-                from: interruption.since,
-                to: interruption.noticed,
-            };
-            let waiting = graph
-                .keeping
+            let unkept = reason.map(|reason| (keeping.period, reason));
+            let waited = lost_by_members
                 .iter()
-                .filter(|keeping| keeping.share.is_some() && !keeping.is_required);
-            for period in waiting.filter_map(|keeping| keeping.period.overlap(interrupted)) {
-                self.add(
-                    &graph.name,
-                    period,
-                    "a server ended abruptly, and the receipts of its last answers may be missing",
-                );
-            }
-        }
-        for restore in database
-            .records()?
-            .run("MATCH (r:Restore) RETURN r {.through, .time}", [])?
-        {
-            let lost = restore
-                .optional_int("through")
-                .zip(restore.optional_int("time"));
-            if let Some(period) =
-                lost.and_then(|(from, to)| graph.life().overlap(Period { from, to }))
-            {
-                self.add(
-                    &graph.name,
-                    period,
-                    "the database was restored, and may lack the receipts of this period",
-                );
+                .filter(|_| keeping.share.is_some() && !keeping.is_required);
+            for (period, reason) in unkept.iter().chain(waited).chain(&lost_by_copies) {
+                if let Some(period) = period.overlap(keeping.period) {
+                    self.add(&graph.name, period, reason);
+                }
             }
         }
         Ok(())

@@ -14,6 +14,8 @@ use crate::system_records::Record;
 /// Which receipts a graph has kept during a period.
 pub(super) struct Keeping {
     pub period: Period,
+    /// The tenant that owned the graph.
+    pub tenant: Arc<str>,
     /// The share of all answers. There is none if not even the answers to some roles were kept.
     pub share: Option<f64>,
     pub is_required: bool,
@@ -23,6 +25,7 @@ impl Keeping {
     fn of(record: &Record) -> Result<Self, QueryError> {
         Ok(Self {
             period: Period::of_version(record)?,
+            tenant: record.text("tenant"),
             share: match record.value("share") {
                 Value::Float(share) => Some(share),
                 _ => None,
@@ -35,9 +38,8 @@ impl Keeping {
 /// A graph, which may have been dropped.
 pub(super) struct AuditedGraph {
     pub group: u64,
-    /// Its last name and its last tenant.
+    /// Its last name.
     pub name: Arc<str>,
-    pub tenant: Arc<str>,
     /// These periods follow each other, and make up its whole life.
     pub keeping: Vec<Keeping>,
     /// Whether it was restored, and so has receipts from before its life.
@@ -105,7 +107,6 @@ impl Database {
                 AuditedGraph {
                     group,
                     name: version.text("name"),
-                    tenant: version.text("tenant"),
                     keeping,
                     is_restored,
                 },
@@ -136,6 +137,7 @@ impl Database {
             0,
             Keeping {
                 period,
+                tenant: Arc::default(),
                 share: None,
                 is_required: false,
             },
@@ -143,7 +145,6 @@ impl Database {
         Ok(AuditedGraph {
             group: SYSTEM_GROUP.0,
             name: SYSTEM.into(),
-            tenant: "main".into(),
             keeping,
             is_restored: false,
         })

@@ -19,9 +19,10 @@ use super::source::Source;
 use super::{AuditEntry, INVENTORY_TITLE, InventoryLine, InventoryScope, People, Period};
 use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::procedures::text;
-use crate::receipts::procedures::{int, listing};
+use crate::receipts::procedures::listing;
+use crate::receipts::releases::Release;
 
-const OPTIONS: [&str; 6] = ["from", "to", "user", "tenant", "purpose", "signed"];
+const OPTIONS: [&str; 6] = ["from", "to", "user", "tenant", "purpose", "proofs"];
 
 /// About the memory of the lines of one portion.
 const PORTION_BYTES: usize = 2 << 20;
@@ -31,11 +32,16 @@ pub(in crate::receipts) fn procedure(database: &Arc<Database>) -> Procedure {
         database,
         ("audit.inventory", Needs::AUDIT),
         "The audit trail of the graphs that have had a name, dropped ones too: a `line` of JSON for each receipt, and for each period \
-         that was not fully recorded. The options `from`, `to`, `user`, `tenant` and `purpose` select receipts. With `signed`, a last row \
-         has the `note` that signs all lines. `retrograph audit` adds them up.",
+         that was not fully recorded. The options `from`, `to`, `user`, `tenant` and `purpose` select receipts. With `proofs`, the rows \
+         have the `receipt` and its `opening` too, and a last row has the `note` that signs all lines. `retrograph audit` adds them up.",
         &[("graph", Type::String), ("options", Type::Map)],
         1,
-        &[("line", Type::String), ("note", Type::String)],
+        &[
+            ("line", Type::String),
+            ("note", Type::String),
+            ("receipt", Type::Bytes),
+            ("opening", Type::Bytes),
+        ],
         Box::new(|database, context, arguments, _| {
             let options = match arguments.get(1) {
                 Some(Value::Map(options)) => Arc::clone(options),
@@ -58,8 +64,8 @@ struct Reading {
     source: Source,
     /// Whether the auditor gets its openings.
     shows_openings: bool,
-    /// Whether the auditor learns how many rows the answers had.
-    shows_rows: bool,
+    /// The periods that the auditor may see, if the graph has since gone to another tenant.
+    own_periods: Option<Vec<Period>>,
 }
 
 /// One call of the procedure.
@@ -67,7 +73,7 @@ struct Inventory {
     database: Arc<Database>,
     scope: InventoryScope,
     period: Period,
-    is_signed: bool,
+    has_proofs: bool,
     /// The tenant of an auditor who is no administrator.
     own_tenant: Option<Arc<str>>,
     people: People,
@@ -96,7 +102,7 @@ impl Inventory {
             ))
             .into());
         }
-        let [from, to, user, tenant, purpose, signed] =
+        let [from, to, user, tenant, purpose, proofs] =
             OPTIONS.map(|name| options.get(name).cloned().unwrap_or_default());
         let text = |value| match value {
             Value::Null => Ok(None),
@@ -113,6 +119,12 @@ impl Inventory {
             to: asked.to.min(MachineClock.now().0),
             ..asked
         };
+        if proofs == Value::Bool(true) && database.is_unserved_backup() {
+            return Err(RuntimeError::argument(
+                "a backup has no key that could sign receipts; export them from its database",
+            )
+            .into());
+        }
         database.finish_stating();
         let scope = InventoryScope {
             graph: name,
@@ -138,7 +150,7 @@ impl Inventory {
             lines: [InventoryLine::Scope(scope.clone())].into(),
             scope,
             period,
-            is_signed: signed == Value::Bool(true),
+            has_proofs: proofs == Value::Bool(true),
             own_tenant,
             people,
             graphs: VecDeque::new(),
@@ -151,90 +163,82 @@ impl Inventory {
         Ok(inventory)
     }
 
-    fn add_graphs(&mut self, caller: &Caller) -> Result<(), QueryError> {
-        let name = Arc::clone(&self.scope.graph);
-        let may_audit = |graph: &AuditedGraph| match graph.is_dropped() {
-            true => self
-                .own_tenant
-                .as_ref()
-                .is_none_or(|own| *own == graph.tenant),
+    /// The periods of a graph's life that the caller may audit; `None` for all of it. The auditors of a graph see its whole past, which
+    /// moves with it, and those of an earlier tenant keep the time when it was theirs.
+    fn own_periods(&self, caller: &Caller, graph: &AuditedGraph) -> Option<Vec<Period>> {
+        let own = self.own_tenant.as_ref()?;
+        let audits_all = match graph.is_dropped() {
+            true => graph.keeping.last().is_some_and(|last| last.tenant == *own),
             false => *graph.name == *SYSTEM || caller.audits(&graph.name),
         };
-        let (graphs, others): (Vec<_>, Vec<_>) = self
-            .database
-            .audited_graphs(&name, self.period)?
-            .into_iter()
-            .partition(may_audit);
-        if graphs.is_empty() {
-            let message = format!(
-                "there is no graph `{name}` that you may audit, and there was none in that period"
-            );
-            return Err(match caller.is_confined {
-                true => Refusal::Forbidden(message).into(),
-                false => RuntimeError::argument(message)
-                    .with_code(ErrorCode::GraphNotFound)
-                    .into(),
-            });
-        }
-        for other in others.iter().filter(|other| !other.is_dropped()) {
-            self.gaps.add(
-                &name,
-                other.life(),
-                "the name also stood for a graph that you may not audit",
-            );
-        }
-        if let [only] = &graphs[..]
-            && only.is_restored
-        {
-            let before = Period {
-                from: i64::MIN,
-                to: only.life().from,
-            };
-            let reason = "the graph was restored, and has only those receipts of its original that the backup had";
-            let first = self
-                .database
-                .current_graph(&only.name)
-                .ok()
-                .map(|graph| graph.oldest_time())
-                .transpose()?;
-            self.gaps.add(
-                &only.name,
-                Period {
-                    from: first.map_or(0, |time| time.0),
-                    ..before
-                },
-                reason,
-            );
-        }
-        let has_live_graph = graphs.iter().any(|graph| !graph.is_dropped());
-        self.seen = (graphs.len() > 1).then(HashSet::new);
+        let periods = graph
+            .keeping
+            .iter()
+            .filter(|keeping| keeping.tenant == *own);
+        (!audits_all).then(|| {
+            periods
+                .filter_map(|keeping| keeping.period.overlap(self.period))
+                .collect()
+        })
+    }
+
+    fn add_graphs(&mut self, caller: &Caller) -> Result<(), QueryError> {
+        let name = Arc::clone(&self.scope.graph);
+        let graphs = self.database.audited_graphs(&name, self.period)?;
+        let mut is_any_audited = false;
         for graph in &graphs {
-            self.gaps.add_known(&self.database, graph)?;
+            let own_periods = self.own_periods(caller, graph);
+            if let Some(own_periods) = &own_periods {
+                let others = graph
+                    .keeping
+                    .iter()
+                    .filter(|keeping| Some(&keeping.tenant) != self.own_tenant.as_ref());
+                for keeping in others.filter(|_| !(own_periods.is_empty() && graph.is_dropped())) {
+                    self.gaps.add(
+                        &name,
+                        keeping.period,
+                        "the name stood for a graph of another tenant",
+                    );
+                }
+                if own_periods.is_empty() {
+                    continue;
+                }
+            }
+            is_any_audited = true;
+            self.gaps
+                .add_known(&self.database, graph, own_periods.as_deref())?;
+            if graph.is_restored && graphs.len() == 1 {
+                let reason = "the graph was restored, and has only those receipts of its original that the backup had";
+                self.gaps.add(
+                    &graph.name,
+                    Period {
+                        from: 0,
+                        to: graph.life().from,
+                    },
+                    reason,
+                );
+            }
             let source = match graph.is_dropped() {
                 true => self.saved_source(graph)?,
                 false => self.live_source(caller, graph)?,
             };
-            // A policy of a dropped graph may have hidden data from this auditor. A successor has the same denials.
-            let shows_rows = !caller.is_confined || has_live_graph || !self.had_policies(graph)?;
             let shows_openings = !graph.is_dropped() && caller.audits_texts(&graph.name);
             self.graphs.extend(source.map(|source| Reading {
                 name: Arc::clone(&graph.name),
                 source,
                 shows_openings,
-                shows_rows,
+                own_periods,
             }));
         }
-        Ok(())
-    }
-
-    fn had_policies(&self, graph: &AuditedGraph) -> Result<bool, QueryError> {
-        let text =
-            "MATCH (p:FormerPolicy) WHERE p.group IS NULL OR p.group = $group RETURN {} LIMIT 1";
-        Ok(!self
-            .database
-            .records()?
-            .run(text, [("group", int(graph.group))])?
-            .is_empty())
+        self.seen = (self.graphs.len() > 1).then(HashSet::new);
+        let message = || format!("there is no graph `{name}` that you may audit for that period");
+        match (is_any_audited, caller.is_confined) {
+            (true, _) => Ok(()),
+            (false, true) => Err(Refusal::Forbidden(message()).into()),
+            (false, false) => Err(RuntimeError::argument(message())
+                .with_code(ErrorCode::GraphNotFound)
+                .into()),
+        }
     }
 
     fn saved_source(&mut self, graph: &AuditedGraph) -> Result<Option<Source>, QueryError> {
@@ -310,48 +314,111 @@ impl Inventory {
     }
 
     /// Reads the next portion, and the gaps after the last. Returns false if all was read before.
-    fn read(&mut self) -> Result<bool, QueryError> {
+    fn read(&mut self, context: &CallContext<'_>) -> Result<bool, QueryError> {
         let Some(mut graph) = self.graphs.pop_front() else {
             self.lines
                 .extend(self.gaps.take().into_iter().map(InventoryLine::Gap));
             return Ok(!self.lines.is_empty());
         };
-        let Some(entries) = graph.source.portion(&self.people)? else {
+        let Some(mut entries) = graph.source.portion(&self.people)? else {
             self.gaps.end_graph();
             return Ok(true);
         };
-        let period = self.period;
-        for entry in entries
-            .into_iter()
-            .filter(|entry| period.contains(entry.answered_at))
-        {
+        entries.retain(|entry| self.period.contains(entry.answered_at));
+        let (ledger, mut release) = (graph.source.graph(), Release::to(context));
+        for entry in entries {
             self.gaps.see(&graph.name, &entry);
-            if self.selects(&entry) {
+            let is_own = |periods: &Vec<Period>| {
+                periods
+                    .iter()
+                    .any(|period| period.contains(entry.answered_at))
+            };
+            if graph.own_periods.as_ref().is_none_or(is_own) && self.selects(&entry) {
+                let has_opening = entry.has_opening && graph.shows_openings;
+                if has_opening && self.has_proofs {
+                    release.add_id(&entry.id);
+                }
+                let graph = ledger.map(|_| Arc::clone(&graph.name));
                 self.lines.push_back(InventoryLine::Receipt(AuditEntry {
-                    graph: (!graph.source.is_saved()).then(|| Arc::clone(&graph.name)),
-                    has_opening: entry.has_opening && graph.shows_openings,
-                    rows: entry.rows.filter(|_| graph.shows_rows),
+                    graph,
+                    has_opening,
                     ..entry
                 }));
             }
+        }
+        if let Some(ledger) = ledger {
+            let call = ("audit.inventory", &[Value::from(&*self.scope.graph)][..]);
+            release.state_in(
+                &self.database,
+                context,
+                (Arc::clone(ledger), ledger.latest()),
+                call,
+            )?;
         }
         self.graphs.push_front(graph);
         Ok(true)
     }
 
+    /// The receipt and the opening of a line of the graph that is being read, as far as they are wanted.
+    fn proof(&self, line: &InventoryLine) -> Result<[Value; 2], QueryError> {
+        let ledger = self.graphs.front().and_then(|graph| graph.source.graph());
+        let (InventoryLine::Receipt(entry), Some(ledger), true) = (line, ledger, self.has_proofs)
+        else {
+            return Ok([Value::Null, Value::Null]);
+        };
+        let found = entry
+            .id
+            .parse()
+            .ok()
+            .map(|id| self.database.receipt(ledger, id))
+            .transpose();
+        let found = found.map_err(|error| error.of_query(None))?.flatten();
+        let gone = || {
+            RuntimeError::argument(format!(
+                "the opening of receipt {} has gone meanwhile; try again",
+                entry.id
+            ))
+        };
+        let proof = found
+            .filter(|proof| !(entry.has_opening && proof.opening.is_empty()))
+            .ok_or_else(gone)?;
+        let opening = entry
+            .has_opening
+            .then(|| Value::Bytes(proof.opening.into()));
+        Ok([
+            Value::Bytes(proof.receipt.into()),
+            opening.unwrap_or_default(),
+        ])
+    }
+
     fn next(&mut self, context: &CallContext<'_>) -> Result<Option<Vec<Value>>, QueryError> {
-        while self.lines.is_empty() && self.read()? {
+        while self.lines.is_empty() && self.read(context)? {
             (context.check)(0)?;
         }
-        if let Some((line, hash)) = self.lines.pop_front().zip(self.hash.as_mut()) {
-            let line = serde_json::json!(line).to_string();
-            hash.update(format!("{line}\n"));
-            return Ok(Some(vec![Value::string(line), Value::Null]));
+        if let Some(line) = self.lines.pop_front() {
+            let ([receipt, opening], line) =
+                (self.proof(&line)?, serde_json::json!(line).to_string());
+            self.hash
+                .iter_mut()
+                .for_each(|hash| hash.update(format!("{line}\n")));
+            return Ok(Some(vec![
+                Value::string(line),
+                Value::Null,
+                receipt,
+                opening,
+            ]));
         }
         self.check_names()?;
-        let hash = self.hash.take().filter(|_| self.is_signed);
-        hash.map(|hash| Ok(vec![Value::Null, Value::string(self.sign(hash)?)]))
-            .transpose()
+        let hash = self.hash.take().filter(|_| self.has_proofs);
+        hash.map(|hash| {
+            Ok(vec![
+                Value::Null,
+                Value::string(self.sign(hash)?),
+                Value::Null,
+                Value::Null,
+            ])
+        })
+        .transpose()
     }
 
     /// Refuses a user or a tenant that is probably misspelt, whose empty report would look like a finding.

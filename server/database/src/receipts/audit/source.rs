@@ -57,8 +57,9 @@ impl Source {
         }
     }
 
-    pub const fn is_saved(&self) -> bool {
-        matches!(self.kind, Kind::Saved)
+    /// The graph that has the receipts themselves, unless it was dropped.
+    pub fn graph(&self) -> Option<&Arc<Graph>> {
+        matches!(self.kind, Kind::Receipts { .. }).then_some(&self.ledger)
     }
 
     /// The next entries in the order of time, which may be none; `None` after the last.

@@ -1,9 +1,11 @@
-//! Periods in which a member may have lost receipts, because it ended while they waited in its [outbox](super::outbox).
+//! Periods in which a member may have lost receipts, because it ended while they waited in its [outbox](super).
 //!
 //! While answers pass through the outbox, the data directory has an empty file `receipts.SINCE.pending`. All answers before that
-//! instant, in microseconds, are in their ledgers. A process that ends with an empty outbox removes the file. A file that another
-//! process has left is recorded in the ledger of `system`, where the audits of all members find it.
+//! instant, in microseconds, are in their ledgers. A process that ends with an empty outbox removes the file. The next process
+//! renames a file that was left to `receipts.SINCE-NOTICED.pending`. A server records such a file in the ledger of `system`, where the
+//! audits of all members find it.
 
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,14 +15,33 @@ use retrograph_graph::GraphError;
 use retrograph_graph::clock::{Clock, MachineClock};
 use serde::{Deserialize, Serialize};
 
-use super::records::{INTERRUPTION, id_of};
 use crate::database::Database;
+use crate::receipts::ReceiptError;
+use crate::receipts::records::{INTERRUPTION, id_of};
 
 /// By how many microseconds a file reaches back, for the answers that have their time but are not in the outbox yet.
-const MARGIN: i64 = 1_000_000;
+pub(super) const MARGIN: i64 = 1_000_000;
 
-fn path_of(directory: &Path, since: i64) -> PathBuf {
-    directory.join(format!("receipts.{since}.pending"))
+fn path_of(directory: &Path, instants: impl Display) -> PathBuf {
+    directory.join(format!("receipts.{instants}.pending"))
+}
+
+/// The files in a directory, each with the instants in its name.
+fn files_in(directory: &Path) -> io::Result<Vec<(PathBuf, i64, Option<i64>)>> {
+    let read = |path: PathBuf| {
+        let instants = path
+            .file_name()?
+            .to_str()?
+            .strip_prefix("receipts.")?
+            .strip_suffix(".pending")?;
+        let mut instants = instants.split('-').map(|instant| instant.parse().ok());
+        let (since, noticed) = (instants.next()??, instants.next().flatten());
+        Some((path, since, noticed))
+    };
+    let paths = fs::read_dir(directory)?
+        .map(|file| Ok(file?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
+    Ok(paths.into_iter().filter_map(read).collect())
 }
 
 /// The file of this process: its directory and its instant, while there is one.
@@ -61,28 +82,11 @@ impl PendingFile {
         };
         self.0.lock().take_if(removes);
     }
-
-    /// The instants of the files that other processes have left in a directory.
-    fn left_in(&self, directory: &Path) -> io::Result<Vec<i64>> {
-        let own = self.0.lock();
-        let instant = |name: &str| {
-            name.strip_prefix("receipts.")?
-                .strip_suffix(".pending")?
-                .parse::<i64>()
-                .ok()
-        };
-        let mut left = Vec::new();
-        for file in fs::read_dir(directory)? {
-            left.extend(file?.file_name().to_str().and_then(instant));
-        }
-        left.retain(|since| own.as_ref().is_none_or(|(_, own)| own != since));
-        Ok(left)
-    }
 }
 
 /// A period in which answers may have got no receipt, in microseconds since 1970.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-pub(super) struct Interruption {
+pub(in crate::receipts) struct Interruption {
     pub since: i64,
     /// When the next process found out.
     pub noticed: i64,
@@ -99,23 +103,34 @@ impl Interruption {
 }
 
 impl Database {
+    /// Ends the periods of the files that earlier processes have left. It is called before the first answer.
+    pub(crate) fn notice_interruptions(&self) {
+        // A file that keeps its name is noticed by the next process.
+        for (path, since, noticed) in files_in(self.path()).unwrap_or_default() {
+            if noticed.is_none() && !self.is_read_only() {
+                let _ = fs::rename(
+                    path,
+                    path_of(self.path(), format!("{since}-{}", MachineClock.now().0)),
+                );
+            }
+        }
+    }
+
     /// The interruptions of this member that are not recorded yet. The files of the others are removed.
-    pub(super) fn unrecorded_interruptions(
+    pub(in crate::receipts) fn unrecorded_interruptions(
         &self,
-    ) -> Result<Vec<Interruption>, super::ReceiptError> {
-        let mut found = Vec::new();
-        let left = self.receipts.outbox.pending().left_in(self.path());
-        for since in left.map_err(super::ReceiptError::Pending)? {
-            let interruption = Interruption {
-                since,
-                noticed: MachineClock.now().0,
+    ) -> Result<Vec<Interruption>, ReceiptError> {
+        let (mut found, now) = (Vec::new(), MachineClock.now().0);
+        for (path, since, noticed) in files_in(self.path()).map_err(ReceiptError::Pending)? {
+            // A process that only reads has no file of its own, and renames none.
+            let Some(noticed) = noticed.or(self.is_read_only().then_some(now)) else {
+                continue;
             };
+            let interruption = Interruption { since, noticed };
             match self.system.graph().statement(&interruption.id())? {
                 None => found.push(interruption),
                 // A file that stays is passed over again.
-                Some(_) if !self.is_read_only() => {
-                    drop(fs::remove_file(path_of(self.path(), since)))
-                }
+                Some(_) if !self.is_read_only() => drop(fs::remove_file(path)),
                 Some(_) => {}
             }
         }
@@ -123,7 +138,7 @@ impl Database {
     }
 
     /// The interruptions of all members.
-    pub(super) fn interruptions(&self) -> Result<Vec<Interruption>, super::ReceiptError> {
+    pub(in crate::receipts) fn interruptions(&self) -> Result<Vec<Interruption>, ReceiptError> {
         let mut found = self.unrecorded_interruptions()?;
         self.system.graph().statements(
             [0, 0xff].map(|rest| id_of(&[INTERRUPTION], rest)),

@@ -1,4 +1,4 @@
-//! What waits to be sent by the [outbox](super::outbox).
+//! What waits to be sent by the [outbox](super).
 //!
 //! Busy connections make statements faster than its one thread sends them. So whoever finds many waiting waits too, for as long
 //! as sending gets on. While it fails or hangs nobody waits, so that reads go on until the outbox admits no more.

@@ -2,7 +2,11 @@
 //!
 //! They are gathered for a moment, and those of a graph are put into its log together, by the member that leads it.
 //! Where that is not possible, they are kept and tried again, and those of other graphs pass them. Once too many wait, queries that need
-//! a receipt are refused before they run. So only the end of the process loses any, and [that is recorded](super::interruptions).
+//! a receipt are refused before they run. So only the end of the process loses any, and [that is recorded](interruptions).
+
+mod interruptions;
+mod progress;
+mod queue;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -17,10 +21,10 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::entry::{Entry, Stated};
 use retrograph_graph::{Graph, STATED_BYTES_MAX, background};
 
+use self::interruptions::PendingFile;
+use self::queue::{Queue, Queued};
 use super::ReceiptError;
 use super::answered::Numbered;
-use super::interruptions::PendingFile;
-use super::queue::{Queue, Queued};
 use crate::database::Database;
 use crate::health::report;
 
@@ -116,7 +120,7 @@ impl Default for Shared {
             queue: Queue::new(PATIENCE),
             forward: OnceLock::new(),
             stuck: Mutex::default(),
-            sent_until: AtomicI64::default(),
+            sent_until: AtomicI64::new(MachineClock.now().0),
             pending: PendingFile::default(),
             has_left: AtomicBool::default(),
         }
@@ -150,10 +154,7 @@ impl Outbox {
     /// Prepares for an answer that is about to leave a data directory's process.
     pub fn admit(&self, graph: &Arc<Graph>, directory: &Path) -> Result<(), ReceiptError> {
         self.check_room(graph)?;
-        self.shared
-            .pending
-            .create(directory)
-            .map_err(ReceiptError::Pending)
+        self.note_pending(directory)
     }
 
     /// Takes a statement, which may have to [wait](Queue::push).
@@ -183,8 +184,17 @@ impl Outbox {
         Ok(())
     }
 
-    pub fn pending(&self) -> &PendingFile {
-        &self.shared.pending
+    /// Makes sure that the end of the process would be noticed.
+    pub fn note_pending(&self, directory: &Path) -> Result<(), ReceiptError> {
+        self.shared
+            .pending
+            .create(directory)
+            .map_err(ReceiptError::Pending)
+    }
+
+    /// The instant before which all is sent, unless nothing waits.
+    pub fn unsent_since(&self) -> Option<i64> {
+        (self.shared.queue.bytes() > 0).then(|| self.shared.sent_until.load(Ordering::Relaxed))
     }
 
     /// Shortens the period that would be named if the process ended now.
@@ -192,10 +202,7 @@ impl Outbox {
         let now = MachineClock.now().0;
         self.shared
             .pending
-            .advance(match self.shared.queue.bytes() {
-                0 => now,
-                _ => self.shared.sent_until.load(Ordering::Relaxed),
-            });
+            .advance(self.unsent_since().unwrap_or(now));
     }
 
     /// Waits until all are sent, though not for ever.
@@ -368,6 +375,7 @@ mod tests {
         assert!(admitted >= 64 && outbox.shared.queue.bytes() >= usize::from(admitted) << 20);
         assert!(outbox.check_room(&healthy).is_ok());
         drop(outbox);
+        database.notice_interruptions();
         assert_eq!(database.interruptions().unwrap().len(), 1);
     }
 }
