@@ -4,7 +4,6 @@ import json
 import pytest
 from neo4j.exceptions import Forbidden, Neo4jError
 
-
 DUTIES = {
     "ERASE": "CALL erasure.request($graph, 'MATCH (p:Person {id: 1}) RETURN p')",
     "HOLD": "CALL hold.place($graph, '12', 'Court order 88')",
