@@ -14,11 +14,11 @@ def test_a_custodians_key_can_have_a_passphrase_that_openssl_understands(program
         (folder / f"{name}.phrase").write_text(f"the passphrase of {name}\r\n")
     program.run("escrow keygen ana.key --passphrase-file ana.phrase")
     program.run("escrow keygen plain.key")
-    for command in (
+    for arguments in (
         ["pkey", "-in", "ana.key", "-passin", "pass:the passphrase of ana", "-pubout", "-out", "again.pub"],
         ["pkcs8", "-topk8", "-in", "plain.key", "-passout", "pass:the passphrase of ben", "-out", "ben.key"],
     ):
-        subprocess.run(["openssl", *command], cwd=folder, check=True)
+        subprocess.run(["openssl", *arguments], cwd=folder, check=True)
     assert (folder / "again.pub").read_text() == (folder / "ana.pub").read_text()
     program.run("graph create g")
     program.run(f"keyring create --backup {program.url('keys')} --custodian ana.pub --custodian plain.pub")
