@@ -107,6 +107,15 @@ def test_the_audit_of_a_backup_ends_with_the_backup(site, graph):
     site.program.on("backup").refuses("a backup has no key", f"audit {graph} --export unsigned")
 
 
+def test_a_drop_shows_a_restricted_auditor_no_numbers_of_rows(site, graph, user):
+    restricted, free = user("auditor"), user("auditor")
+    ask(site, "admin", graph, "MATCH (p:Person) RETURN p.id")
+    site.run("system", f"DENY TRAVERSE ON GRAPH {graph} NODES Person TO of_{restricted}", f"DROP DATABASE {graph}")
+    for auditor, rows in (restricted, 0), (free, 300):
+        assert [row["rows"] for row in site.program.rows(f"audit {graph} {site.credential(auditor)}")] == [rows]
+    assert "lack the rows" in site.program.attempt(f"audit {graph} {site.credential(restricted)}").stderr
+
+
 def test_an_unknown_name_is_an_error(site, graph):
     site.program.refuses("no user `nobody`", f"audit {graph} --user nobody --export none")
     site.program.refuses("no tenant `acne`", f"audit {graph} --tenant acne")

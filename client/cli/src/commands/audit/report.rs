@@ -127,7 +127,8 @@ impl Report {
         }
         if self.bare > 0 {
             terminal::complain(&format!(
-                "the sums lack the rows and the spending of {} of an earlier release, whose openings are gone",
+                "the sums lack the rows of {}: of a dropped graph whose policies may restrict you, or of an earlier \
+                 release whose openings are gone, and whose spending is missing too",
                 terminal::count(self.bare, "receipt")
             ));
         }

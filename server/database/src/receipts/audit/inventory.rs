@@ -19,7 +19,7 @@ use super::source::Source;
 use super::{AuditEntry, INVENTORY_TITLE, InventoryLine, InventoryScope, People, Period};
 use crate::database::{Database, DatabaseError, SYSTEM};
 use crate::procedures::text;
-use crate::receipts::procedures::listing;
+use crate::receipts::procedures::{int, listing};
 use crate::receipts::releases::Release;
 
 const OPTIONS: [&str; 6] = ["from", "to", "user", "tenant", "purpose", "proofs"];
@@ -64,6 +64,8 @@ struct Reading {
     source: Source,
     /// Whether the auditor gets its openings.
     shows_openings: bool,
+    /// Whether the auditor learns how many rows the answers had.
+    shows_rows: bool,
     /// The periods that the auditor may see, if the graph has since gone to another tenant.
     own_periods: Option<Vec<Period>>,
 }
@@ -222,11 +224,13 @@ impl Inventory {
                 true => self.saved_source(graph)?,
                 false => self.live_source(caller, graph)?,
             };
+            let shows_rows = !(graph.is_dropped() && self.may_have_restricted(caller, graph)?);
             let shows_openings = !graph.is_dropped() && caller.audits_texts(&graph.name);
             self.graphs.extend(source.map(|source| Reading {
                 name: Arc::clone(&graph.name),
                 source,
                 shows_openings,
+                shows_rows,
                 own_periods,
             }));
         }
@@ -239,6 +243,20 @@ impl Inventory {
                 .with_code(ErrorCode::GraphNotFound)
                 .into()),
         }
+    }
+
+    /// Whether a policy of a dropped graph may have hidden data from the caller. Only a privilege of a role that a stored user lacks
+    /// is known not to.
+    fn may_have_restricted(
+        &self,
+        caller: &Caller,
+        graph: &AuditedGraph,
+    ) -> Result<bool, QueryError> {
+        let text = "OPTIONAL MATCH (u:User {id: $user}) WITH u MATCH (p:Policy|FormerPolicy) WHERE (p.group IS NULL OR p.group = $group) \
+                    AND (u IS NULL OR p.role IS NULL OR EXISTS { (u)-[:HAS_ROLE]->(:Role {name: p.role}) }) RETURN {} LIMIT 1";
+        let user = caller.on_behalf_of.as_ref().unwrap_or(&caller.actor);
+        let parameters = [("user", Value::from(&**user)), ("group", int(graph.group))];
+        Ok(caller.is_confined && !self.database.records()?.run(text, parameters)?.is_empty())
     }
 
     fn saved_source(&mut self, graph: &AuditedGraph) -> Result<Option<Source>, QueryError> {
@@ -338,10 +356,12 @@ impl Inventory {
                 if has_opening && self.has_proofs {
                     release.add_id(&entry.id);
                 }
+                let rows = entry.rows.filter(|_| graph.shows_rows);
                 let graph = ledger.map(|_| Arc::clone(&graph.name));
                 self.lines.push_back(InventoryLine::Receipt(AuditEntry {
                     graph,
                     has_opening,
+                    rows,
                     ..entry
                 }));
             }
