@@ -16,6 +16,8 @@ from tests.harness.sites import PASSWORD, Site
 REGION = "eu"
 # The kinds of backups.
 MEDIA = "directory", "repository"
+# How often the members are asked for an answer that keeps changing.
+READINGS_MAX = 5
 
 
 def refusal(cause: str) -> contextlib.AbstractContextManager[object]:
@@ -60,8 +62,12 @@ class Database:
         return [record.data() for record in done.records]
 
     def read(self, text: str, graph: str = "system", user: str = "admin", /, **parameters: Any) -> list[Row]:
-        """What all members answer alike."""
-        first, *others = (self.read_at(port, text, graph, user, **parameters) for port in self.site.ports)
+        """What all members answer alike. They are asked again if a background task has changed the answer meanwhile."""
+        ports = [*self.site.ports, self.site.ports[0]]
+        for _ in range(READINGS_MAX):
+            first, *others = (self.read_at(port, text, graph, user, **parameters) for port in ports)
+            if others[-1] == first:
+                break
         for other in others:
             assert_equal(other, first)
         return first
