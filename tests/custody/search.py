@@ -6,7 +6,7 @@ import io
 import json
 import pathlib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import pyarrow
 import pyarrow.parquet
@@ -48,6 +48,20 @@ class Sealed:
     receipt: bytes | None = None
 
 
+class Places:
+    """The pieces of some directories at one moment, by the names of these."""
+
+    places: dict[str, set[Piece]]
+
+    def texts(self, place: str, form: str | None = None) -> list[bytes]:
+        return [piece.data for piece in self.places[place] if form in (None, piece.form)]
+
+    def places_with(self, needles: Iterable[bytes]) -> set[str]:
+        wanted = list(needles)
+        joined = {place: b"\0".join(self.texts(place)) for place in self.places}
+        return {place for place, text in joined.items() if any(needle in text for needle in wanted)}
+
+
 def cells(value: object) -> Iterator[bytes]:
     if isinstance(value, bytes):
         yield value
@@ -63,8 +77,8 @@ def pieces_of(data: bytes, form: str = FILE) -> Iterator[Piece]:
     yield Piece(form, data)
     if data.startswith(b"PAR1") and data.endswith(b"PAR1"):
         table = pyarrow.parquet.ParquetFile(io.BytesIO(data)).read(use_threads=False)
-        # Times cannot hold text, and converting them needs a database of time zones.
-        columns = [column.to_pylist() for column in table.columns if not pyarrow.types.is_temporal(column.type)]
+        # Instants cannot hold text, and converting them needs a database of time zones.
+        columns = [column.to_pylist() for column in table.columns if not pyarrow.types.is_timestamp(column.type)]
         yield from (Piece(PARQUET, cell) for cell in cells(columns))
     for magic in re.finditer(re.escape(rocks.TABLE_MAGIC), data):
         for codec, row in rocks.table_rows(data[: magic.end()]):
@@ -79,15 +93,16 @@ def files(directory: pathlib.Path) -> Iterator[tuple[str, bytes]]:
                 yield path.relative_to(directory).as_posix(), path.read_bytes()
 
 
+def in_file(name: str, data: bytes) -> Iterator[Piece]:
+    if re.search(r"/(\d+\.log|MANIFEST-\d+)$", name):
+        yield Piece(FILE, data)
+        yield from (piece for record in rocks.log_records(data) for piece in pieces_of(record, LOG_RECORD))
+    else:
+        yield from pieces_of(data)
+
+
 def in_directory(directory: pathlib.Path) -> set[Piece]:
-    pieces = set()
-    for name, data in files(directory):
-        if re.search(r"/(\d+\.log|MANIFEST-\d+)$", name):
-            pieces.add(Piece(FILE, data))
-            pieces.update(piece for record in rocks.log_records(data) for piece in pieces_of(record, LOG_RECORD))
-        else:
-            pieces.update(pieces_of(data))
-    return pieces
+    return {piece for name, data in files(directory) for piece in in_file(name, data)}
 
 
 def in_repository(repository: pathlib.Path, key_file: pathlib.Path, folders: tuple[str, ...]) -> set[Piece]:

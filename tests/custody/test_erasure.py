@@ -4,23 +4,21 @@ Two subjects get personal values in the same ways. One of them, the canary, is e
 values, in plain and with every key that is left. The other subject and a plain property show that the search works.
 """
 import dataclasses
-import datetime
 import hashlib
 import json
 import re
 import secrets
-import shutil
 import uuid
 from collections.abc import Iterable
 
 import open_envelope
 
-from tests.harness.processes import wait_for
 from tests.harness.program import Program
 
 from . import keyring, rocks, search
 from .keyring import Keyring
 from .search import Piece, Sealed
+from .steps import check_replay, import_lines, wait_for_archive
 
 GRAPH, FORK = "people", "copy"
 # Enough other people for table files whose blocks are worth compressing.
@@ -69,7 +67,7 @@ class Opened:
     openings: dict[bytes, bytes]
 
 
-class Remains:
+class Remains(search.Places):
     """All files at one moment, as somebody sees them who has the repository's key and the keys of both custodians."""
 
     def __init__(self, program: Program) -> None:
@@ -89,14 +87,6 @@ class Remains:
         self.sealed = {place: {it for data in self.texts(place) for it in search.sealed_in(data)} for place in self.places}
         encoded = {data for place in self.places for data in self.texts(place) if data.startswith(keyring.START)}
         self.keyrings = [Keyring(data) for data in encoded]
-
-    def texts(self, place: str, form: str | None = None) -> list[bytes]:
-        return [piece.data for piece in self.places[place] if form in (None, piece.form)]
-
-    def places_with(self, needles: Iterable[bytes]) -> set[str]:
-        wanted = list(needles)
-        joined = {place: b"\0".join(self.texts(place)) for place in self.places}
-        return {place for place, text in joined.items() if any(needle in text for needle in wanted)}
 
     def opened(self, place: str, keyrings: list[Keyring]) -> Opened:
         found = Opened(set(), {})
@@ -118,11 +108,6 @@ class Remains:
         return {it for it in values if subject.ways_in([keys.open(it.leaves, it.contexts, it.ciphertext) or b""])}
 
 
-def import_lines(program: Program, name: str, lines: list[dict[str, object]], options: str = "") -> None:
-    (program.folder / name).write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-    program.run(f"import jsonl --graph {GRAPH} {options} {name}")
-
-
 def person(node: str, email: str, way: str) -> dict[str, object]:
     properties = {"id": node, "email": email, "note": PLAIN.value(way)}
     return {"type": "node", "id": node, "labels": ["Person"], "properties": properties}
@@ -138,7 +123,7 @@ def write_cold_history(program: Program) -> None:
     lines: list[dict[str, object]] = [{"type": "schema", "statement": SCHEMA, **first}]
     lines += [person(f"{it.name}-old", it.value("history"), "history") | second for it in SUBJECTS]
     lines += [person(f"{it.name}-old", it.value("updated"), "updated") | {"op": "update"} | third for it in SUBJECTS]
-    import_lines(program, "old.jsonl", lines, "--history")
+    import_lines(program, GRAPH, "old.jsonl", lines, "--history")
     program.run(f"receipts keep {GRAPH} --for all")
     for subject in SUBJECTS:
         text = f"{subject.match('old')} WHERE p.email = '{subject.value('history')}' RETURN p.email"
@@ -146,7 +131,7 @@ def write_cold_history(program: Program) -> None:
         assert rows == [{"p.email": subject.value("history")}], rows
     # Receipts move only with a later commit that is itself older than the hot period.
     later = [line | fourth for line in bystanders("history")]
-    import_lines(program, "later.jsonl", [*later, later[0] | {"op": "delete", "time": "2024-01-01T00:00:00Z"}], "--history")
+    import_lines(program, GRAPH, "later.jsonl", [*later, later[0] | {"op": "delete", "time": "2024-01-01T00:00:00Z"}], "--history")
     program.run(f"retention set {GRAPH} --hot 1d --store", program.url("cold"))
     program.run(f"tier run {GRAPH}")
 
@@ -155,7 +140,7 @@ def write_present(program: Program) -> int:
     """Returns the last version that has the nodes which are deleted."""
     lines = [person(f"{it.name}-bulk", it.value("bulk"), "bulk") for it in SUBJECTS]
     filler: list[dict[str, object]] = [{"type": "node", "id": str(number), "labels": ["Thing"]} for number in range(BULK_ROWS)]
-    import_lines(program, "bulk.jsonl", lines + bystanders("bulk") + filler)
+    import_lines(program, GRAPH, "bulk.jsonl", lines + bystanders("bulk") + filler)
     program.refuses("can have no index", f"query {GRAPH}", "CREATE INDEX FOR (p:Person) ON (p.email)")
     for subject in SUBJECTS:
         name, value, match = subject.name, subject.value, subject.match
@@ -181,17 +166,6 @@ def write_present(program: Program) -> int:
         text = f"{subject.match('literal')} SET p.email = '{subject.value('fork')}'"
         program.run(f"query {FORK} --receipt {subject.name}-fork.cose", text)
     return int(last["version"])
-
-
-def wait_for_archive(program: Program, graphs: set[str]) -> None:
-    """Waits until the archive has all that some graphs have now. A graph is listed once it has a backup."""
-    now = datetime.datetime.now(datetime.UTC)
-
-    def is_archived() -> bool:
-        rows = program.rows("backup list --key backup.key", program.url("repository"))
-        return graphs <= {row["graph"] for row in rows if datetime.datetime.fromisoformat(row["until"]["$datetime"]) > now}
-
-    wait_for("the archive", is_archived)
 
 
 def receipt_id(program: Program, name: str) -> bytes:
@@ -280,12 +254,7 @@ def check_reads(program: Program, graph: str, literal: str = "literal") -> None:
 def check_replays(program: Program) -> None:
     for tier in ("hot", "cold"):
         for subject, verdict in ((CANARY, "erased"), (CONTROL, "identical")):
-            # A replay uses the client's copy of the opening if it lies beside the receipt, and else the sealed one.
-            name = f"{subject.name}-{tier}"
-            shutil.copy(program.folder / f"{name}.cose", program.folder / "alone.cose")
-            for receipt in (name, "alone"):
-                done = program.attempt(f"replay {receipt}.cose")
-                assert done.returncode == 0 and done.stderr.startswith(f"{verdict}:"), f"{name} in {program.data}: {done}"
+            check_replay(program, f"{subject.name}-{tier}", verdict)
 
 
 def check_restores(program: Program, backup: str) -> None:
