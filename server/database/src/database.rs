@@ -723,7 +723,12 @@ impl Opening<'_> {
                 Some(member) => Replication::shared(log, id, machine, images, member),
                 None => {
                     let options = DriverOptions::default();
-                    Replication::alone(log, id, ALONE, machine, &graph, options)
+                    // The log of a stopped member has its vote for whichever member led the group.
+                    let vote = log.read_vote(id).ok().flatten();
+                    let voted = vote
+                        .and_then(|it| it.voted_for)
+                        .filter(|_| self.directory.is_read_only());
+                    Replication::alone(log, id, voted.unwrap_or(ALONE), machine, &graph, options)
                 }
             }
         });
