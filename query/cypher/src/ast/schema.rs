@@ -186,13 +186,15 @@ pub struct CreateConstraint {
     pub span: Span,
 }
 
-/// `DROP INDEX name [IF EXISTS]`, `DROP CONSTRAINT name [IF EXISTS]`.
+/// `DROP INDEX name [IF EXISTS]`, `DROP CONSTRAINT name [IF EXISTS] [UNSEAL]`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct DropSchema {
     /// Which one.
     pub name: NameOrParameter,
     /// Do nothing if there is none.
     pub if_exists: bool,
+    /// The constraint may be one that declares a property personal.
+    pub unseals: bool,
     /// The command.
     pub span: Span,
 }

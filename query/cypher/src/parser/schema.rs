@@ -336,6 +336,7 @@ impl Parser<'_> {
         let command = DropSchema {
             name,
             if_exists,
+            unseals: !is_index && self.eat_word("UNSEAL"),
             span: self.span_from(start),
         };
         Ok(if is_index {

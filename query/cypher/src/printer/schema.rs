@@ -121,8 +121,11 @@ fn schema_properties(
 
 fn drop_command(f: &mut Formatter<'_>, what: &str, command: &DropSchema) -> fmt::Result {
     write!(f, "DROP {what} {}", command.name)?;
-    match command.if_exists {
-        true => f.write_str(" IF EXISTS"),
+    if command.if_exists {
+        f.write_str(" IF EXISTS")?;
+    }
+    match command.unseals {
+        true => f.write_str(" UNSEAL"),
         false => Ok(()),
     }
 }

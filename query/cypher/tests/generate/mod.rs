@@ -765,6 +765,7 @@ impl<'b> Generator<'b> {
                 let drop = DropSchema {
                     name: administration::name(self),
                     if_exists: self.flip(),
+                    unseals: kind == 3 && self.flip(),
                     span: Span::default(),
                 };
                 if kind == 2 {

@@ -451,6 +451,7 @@ pub enum SchemaChange {
     },
     DropConstraint {
         name: SchemaName,
+        unseals: bool,
         if_exists: bool,
     },
 }

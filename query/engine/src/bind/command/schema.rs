@@ -44,6 +44,7 @@ impl Binder<'_> {
             },
             SchemaCommand::DropConstraint(drop) => SchemaChange::DropConstraint {
                 name: self.schema_name(&drop.name),
+                unseals: drop.unseals,
                 if_exists: drop.if_exists,
             },
         };

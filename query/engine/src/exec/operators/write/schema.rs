@@ -118,8 +118,23 @@ pub(crate) fn change(change: &SchemaChange, context: &mut Context<'_>) -> Result
             let dropped = transaction.drop_index(&named.unwrap_or_default());
             context.counters.indexes_removed += u64::from(was_dropped(dropped, *if_exists)?);
         }
-        SchemaChange::DropConstraint { if_exists, .. } => {
-            let dropped = transaction.drop_constraint(&named.unwrap_or_default());
+        SchemaChange::DropConstraint {
+            if_exists, unseals, ..
+        } => {
+            let (name, rules) = (
+                named.unwrap_or_default(),
+                transaction.read().catalog().rules(),
+            );
+            if !unseals
+                && rules
+                    .iter()
+                    .any(|it| it.name == name && it.kind == RuleKind::Personal)
+            {
+                return Err(GraphError::Personal(format!(
+                    "`{name}` declares a property personal, and later values would be stored in plain without it; end the statement with UNSEAL to drop it"
+                )).into());
+            }
+            let dropped = transaction.drop_constraint(&name);
             context.counters.constraints_removed += u64::from(was_dropped(dropped, *if_exists)?);
         }
     }
