@@ -26,6 +26,15 @@ pub enum LogError {
         #[source]
         source: rocksdb::Error,
     },
+    /// The files of the store cannot be replaced.
+    #[error("cannot rewrite the files of the log store in {path}")]
+    Scrub {
+        /// Its directory.
+        path: PathBuf,
+        /// The cause.
+        #[source]
+        source: Arc<dyn Error + Send + Sync>,
+    },
     /// Somebody has the store open already.
     #[error("the log store in {path} is in use")]
     InUse {

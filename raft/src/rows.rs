@@ -50,4 +50,7 @@ pub(crate) trait Rows: Send + Sync {
 
     /// Writes a round whole or not at all, synced at least if any of it has to be.
     fn write(&self, round: &[Request]) -> Result<(), WriteError>;
+
+    /// Replaces all files that may have entries which were purged or truncated. Returns whether those files are gone.
+    fn scrub(&self) -> Result<bool, WriteError>;
 }

@@ -133,6 +133,20 @@ impl LogStore {
         self.shared.drain();
     }
 
+    /// Rewrites the files of the store without the entries that were purged, truncated or forgotten so far. Returns whether the
+    /// old files are gone, which they are not while somebody reads them.
+    ///
+    /// # Errors
+    /// The files cannot be written.
+    pub fn scrub(&self) -> Result<bool, LogError> {
+        self.flush();
+        let rows = &self.shared.rows;
+        rows.scrub().map_err(|source| LogError::Scrub {
+            path: rows.path().to_owned(),
+            source,
+        })
+    }
+
     /// Appends entries, which must follow the last one without a gap.
     ///
     /// Readers see them when this returns; `done` is called when they are durable. The calls of one

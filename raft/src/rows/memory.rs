@@ -165,6 +165,10 @@ impl Rows for MemoryDisk {
         Ok(())
     }
 
+    fn scrub(&self) -> Result<bool, WriteError> {
+        Ok(true)
+    }
+
     fn bytes(&self, group: GroupId, range: Range<LogIndex>) -> u64 {
         let disk = self.0.lock();
         let stored = disk.written.0.get(&group);

@@ -14,12 +14,13 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
-    DBRecoveryMode, Options, ReadOptions, WriteBatch, WriteOptions,
+    DBRecoveryMode, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
 };
 
 use super::journal::{self, Journal};
 use super::steps::{self, Key, Step};
 use super::{Rows, WriteError};
+use retrograph_graph::kv::OldFiles;
 use retrograph_lock::FileLock;
 
 use crate::error::LogError;
@@ -128,7 +129,7 @@ impl RocksRows {
             let key = Key::row(OWN_ROWS, Row::Journal);
             steps.push(Step::put(key, generation, record::encode_number));
         }
-        self.store(&steps).map_err(|error| Arc::new(error) as _)
+        self.store(&steps).map_err(shared)
     }
 
     /// Writes the rows of the journal and then some steps into RocksDB. Always with a sync: what the journal takes next builds on it.
@@ -373,6 +374,41 @@ impl Rows for RocksRows {
         writer.is_sound &= written.is_ok();
         written
     }
+
+    fn scrub(&self) -> Result<bool, WriteError> {
+        let (mut old, mut writer) = (OldFiles::default(), self.writer.lock());
+        if !writer.is_sound {
+            return Ok(false);
+        }
+        // The journal keeps the records of earlier generations until they are overwritten.
+        if writer.journal.is_some() {
+            let ended = self.end_journal(Vec::new());
+            writer.is_sound = ended.is_ok();
+            ended.map_err(shared)?;
+            (writer.journal, writer.small_rounds) = (None, 0);
+        }
+        if self.path.join(JOURNAL).exists() {
+            fs::remove_file(self.path.join(JOURNAL)).map_err(shared)?;
+        }
+        // A flush begins a new write-ahead log only if there is something to flush.
+        let nothing = Step::Delete(Key::row(OWN_ROWS, Row::Journal));
+        self.store(&[nothing]).map_err(shared)?;
+        old.add(&self.path, "log").map_err(shared)?;
+        old.add(&self.path, "sst").map_err(shared)?;
+        drop(writer);
+        let families = [LOG, META].map(|name| self.family(name));
+        let flushed = self.db.flush_cfs_opt(&families, &FlushOptions::default());
+        flushed.map_err(shared)?;
+        for name in [LOG, META] {
+            old.rewrite(&self.db, name, self.family(name))
+                .map_err(shared)?;
+        }
+        Ok(old.are_gone())
+    }
+}
+
+fn shared(error: impl std::error::Error + Send + Sync + 'static) -> WriteError {
+    Arc::new(error)
 }
 
 /// Makes the directory, if it has to be made, and takes it for this store alone.

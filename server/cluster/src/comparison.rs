@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use retrograph_errors::chain;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, Version};
-use retrograph_graph::{Graph, Stretch, StretchEnd};
+use retrograph_graph::{Graph, StretchEnd};
 use retrograph_raft::MemberId;
 use retrograph_runtime::{Schedule, Task, Tasks};
 use serde::{Deserialize, Serialize};
@@ -47,6 +47,9 @@ pub(crate) struct Question {
 pub(crate) struct Digested {
     count: u64,
     digest: [u8; 32],
+    /// The version of the last redaction that it has applied. Members before format 11 do not say.
+    #[serde(default)]
+    redacted_at: u64,
 }
 
 /// What came of a comparison.
@@ -85,8 +88,12 @@ impl Cluster {
         });
         let first = question.element(question.first);
         let stretch = graph.stretch(version, first, end);
-        let Stretch { count, digest, .. } = stretch.map_err(|error| chain(&error))?;
-        Ok(Digested { count, digest })
+        let stretch = stretch.map_err(|error| chain(&error))?;
+        Ok(Digested {
+            count: stretch.count,
+            digest: stretch.digest,
+            redacted_at: stretch.redacted_at.0,
+        })
     }
 
     /// Compares the copies of a graph as of now. A copy that differs from those of a majority of the members is taken
@@ -119,18 +126,25 @@ impl Cluster {
                 let own = own.map_err(|error| chain(&error))?;
                 question.end = own.next.map(number);
                 let mut digests = HashMap::from([(self.member(), (own.count, own.digest))]);
+                let mut is_overtaken = false;
                 for member in &all {
                     // One that did not answer would hold up every stretch.
                     if *member == self.member() || lost.contains(member) {
                         continue;
                     }
                     match self.ask_digest(*member, &question) {
+                        Ok(told) if told.redacted_at != own.redacted_at.0 => is_overtaken = true,
                         Ok(told) => drop(digests.insert(*member, (told.count, told.digest))),
                         Err(reason) => {
                             warn!(%member, graph = name, reason, "a copy cannot be compared");
                             lost.insert(*member);
                         }
                     }
+                }
+                if is_overtaken {
+                    return Err(
+                        "an erasure has changed the graph meanwhile; compare it again".to_owned(),
+                    );
                 }
                 differing.extend(outliers(&digests, all.len())?);
                 elements += own.count;

@@ -8,9 +8,11 @@ use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::Graph;
 use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::ids::SystemTime;
 
 use crate::data_dir::{DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
+use crate::erasure::Remainder;
 
 /// The folder in which a backup directory has its own copies of cold files.
 pub const COLD_FOLDER: &str = "cold";
@@ -70,6 +72,23 @@ pub trait ColdTier: ColdReader {
     /// # Errors
     /// The store cannot be written, or a file is in neither place.
     fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError>;
+
+    /// Replaces the files of a graph that this member leads, if they have something that a redaction has removed.
+    ///
+    /// # Errors
+    /// The store cannot be read or written, or `go_on` has ended the work.
+    fn scrub(&self, graph: &Arc<Graph>, go_on: &dyn Fn() -> bool) -> Result<(), ColdTierError>;
+
+    /// Deletes the files that are due in the stores of a graph. Returns the stores that still have a file which was replaced
+    /// before an instant, or a list of a graph from before it.
+    ///
+    /// # Errors
+    /// A store cannot be read or written.
+    fn remainders(
+        &self,
+        graph: &Graph,
+        before: SystemTime,
+    ) -> Result<Vec<Remainder>, ColdTierError>;
 
     /// What this member has done so far.
     fn statistics(&self) -> ColdStatistics;

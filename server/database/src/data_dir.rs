@@ -27,6 +27,12 @@ const GROUPS: &str = "groups";
 /// The folder of a data directory in which a restore from a repository works.
 pub const RESTORING_FOLDER: &str = "restoring";
 
+/// The file of a data directory that lists the repositories which it was backed up to.
+pub const REPOSITORIES_FILE: &str = "backup.status";
+
+/// The folder of a data directory with the checkpoints that are being uploaded.
+pub const CHECKPOINTS_FOLDER: &str = "checkpoints";
+
 /// A data directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

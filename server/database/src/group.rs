@@ -229,6 +229,11 @@ impl Group {
         Ok(self.machine.place.use_copy_of(&self.graph().store())?)
     }
 
+    /// Whether this member has files of the group beside its store: of an earlier store, or of an image on its way.
+    pub(crate) fn has_other_files(&self) -> bool {
+        self.machine.place.has_other_files()
+    }
+
     /// Removes files that nobody reads any more.
     pub(crate) fn clean(&self) {
         self.machine.place.clean();

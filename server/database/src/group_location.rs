@@ -131,6 +131,11 @@ impl Place {
         ))
     }
 
+    /// Whether a store that was left or an image has files.
+    pub(crate) fn has_other_files(&self) -> bool {
+        !self.left.lock().is_empty() || has_files(&self.images())
+    }
+
     /// Removes stores that nobody reads any more.
     pub(crate) fn clean(&self) {
         self.left.lock().retain(|(store, path)| {
@@ -138,6 +143,16 @@ impl Place {
             store.strong_count() > 0 || fs::remove_dir_all(path).is_err()
         });
     }
+}
+
+/// Whether there is a file anywhere below a folder.
+pub(crate) fn has_files(folder: &Path) -> bool {
+    let mut paths = fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|it| it.path());
+    paths.any(|path| path.is_file() || has_files(&path))
 }
 
 /// The names of everything that belongs to a group.

@@ -13,6 +13,9 @@
 //! <data>/WITHDRAWN          why it takes part no more, if its copy of a graph differed
 //! <data>/signing.keys       the keys that sign receipts, sealed with <data>/machine.key
 //! <data>/keyring            the keys of personal properties, if the database has any
+//! <data>/keyring.location   the directory of that file, if it is kept elsewhere
+//! <data>/erasures           the erasures that a restore has taken over from a repository
+//! <data>/backup.directories the backup directories that were made of it
 //! <data>/restoring/         what a restore from a repository has downloaded so far
 //! <data>/signing.pub        the public one, for those who check them
 //! ```
@@ -25,6 +28,7 @@ mod cold;
 mod copies;
 mod data_dir;
 mod database;
+mod erasure;
 mod graphs;
 mod group;
 mod group_location;
@@ -66,8 +70,9 @@ pub use cluster::member::{Member, MemberIdentity};
 pub use cluster::{Leader, MemberInfo};
 pub use cold::{COLD_FOLDER, ColdStatistics, ColdTier, ColdTierError};
 pub use copies::{Fate, ForkError, Inherited, Policies, SettingKind, Settings};
-pub use data_dir::{DataDirError, RESTORING_FOLDER};
+pub use data_dir::{CHECKPOINTS_FOLDER, DataDirError, REPOSITORIES_FILE, RESTORING_FOLDER};
 pub use database::{Database, DatabaseError, GroupError, OpenOptions};
+pub use erasure::{Remainder, Traces};
 pub use group::FlushError;
 pub use health::Trouble;
 pub use holds::HoldInfo;
@@ -76,8 +81,8 @@ pub use jobs::{
     RunningImport, RunningJob, kinds as job_kinds,
 };
 pub use keyring::{
-    KEYRING_FILE, KeyringError, MemberKeyring, generation_domain, restore_keyring, subject_key,
-    text_domain,
+    KEYRING_FILE, KeyringError, MemberKeyring, generation_domain, move_keyring, restore_keyring,
+    subject_key, text_domain,
 };
 pub use objections::{GraphChange, Objection};
 pub use receipts::{

@@ -116,7 +116,10 @@ fn a_fork_names_its_parent_and_shows_neither_its_key_nor_its_queries() {
     let folder = tempfile::tempdir().unwrap();
     let (database, receipt) = with_graph(folder.path());
     let graph = database.graph("g").unwrap();
-    let (head, key) = (graph.ledger_root(), graph.identity().unwrap().salt_key);
+    let (head, key) = (
+        graph.ledger_root(),
+        graph.identity().unwrap().salt_key.kept().unwrap(),
+    );
     let forked = fork(&database, "g", "a");
     let incarnation_entry = forked.incarnation_entries()[0].clone();
     assert_eq!(

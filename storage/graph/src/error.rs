@@ -257,6 +257,9 @@ pub enum GraphError {
     /// The policy does not allow a write. The text names the action.
     #[error("the policy of this graph does not allow you to {0}")]
     Denied(Box<str>),
+    /// A write that has asked to be refused in that case concerns an erased element.
+    #[error("{}", crate::redaction::SUPPRESSED)]
+    Suppressed,
     /// Something that cannot honour a policy was asked for by a restricted caller. The text names it.
     #[error(
         "{0} is not available to callers whom a policy restricts; ask a user who may see the whole graph"

@@ -231,7 +231,7 @@ impl Graph {
         let before = self.replica();
         let refuse = |why: String| Err(GraphError::NotInstalled { why });
         if let Some(identity) = before.identity()
-            && installed.identity() != Some(identity)
+            && installed.identity().map(|it| it.without_key()) != Some(identity.without_key())
         {
             return refuse("they are of another graph".to_owned());
         }
@@ -520,7 +520,8 @@ impl Graph {
     /// # Errors
     /// They differ, or the store cannot be read.
     pub fn verify_version(&self, version: Version) -> Result<(), GraphError> {
-        self.replica().verify_version(version)
+        let replica = self.replica();
+        replica.between_removals(|| replica.verify_version(version))
     }
 
     /// Checks every row's checksum, every commit, and that the ledger's root follows from its
@@ -543,7 +544,8 @@ impl Graph {
     /// # Errors
     /// As [`Self::verify_version`].
     pub fn verify_commit(&self, version: Version) -> Result<(), GraphError> {
-        self.replica().verify_commit(version)
+        let replica = self.replica();
+        replica.between_removals(|| replica.verify_commit(version))
     }
 
     /// Checks every row's checksum, every statement and other entry, that the ledger's root follows from its leaves, and that
@@ -555,7 +557,8 @@ impl Graph {
         &self,
         go_on: &dyn Fn() -> Result<(), E>,
     ) -> Result<Verified, E> {
-        self.replica().verify_all_but_commits(go_on)
+        let replica = self.replica();
+        replica.between_removals(|| replica.verify_all_but_commits(go_on))
     }
 
     /// Begins a transaction on the view of the latest version.

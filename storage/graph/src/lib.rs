@@ -31,6 +31,7 @@ pub mod personal;
 mod prefetch;
 mod proof;
 pub mod read;
+pub mod redaction;
 mod schema;
 mod store;
 pub mod transaction;

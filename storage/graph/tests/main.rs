@@ -22,6 +22,7 @@ mod model;
 mod nearest;
 mod page_cache;
 mod provenance;
+mod redaction;
 mod rule_seeks;
 mod rules;
 mod scattered;

@@ -18,14 +18,14 @@ use retrograph_graph::background;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_objects::{Credentials, Objects};
 use retrograph_server::{
-    BackupJob, BackupRequest, BackupStatistics, Database, DatabaseError, GraphInfo, HoldInfo,
-    JobKind, JobStart, Repositories, RepositoryError, RestoreRequest,
+    BackupJob, BackupRequest, BackupStatistics, CHECKPOINTS_FOLDER, Database, DatabaseError,
+    GraphInfo, HoldInfo, JobKind, JobStart, Remainder, Repositories, RepositoryError,
+    RestoreRequest,
 };
 use tempfile::TempDir;
 use tracing::{info, warn};
 
 use crate::SYSTEM_GROUP;
-use crate::catalog::Catalog;
 use crate::error::{BackupError, Result};
 use crate::index::{Backup, Snapshot};
 use crate::job::{Job, POLL};
@@ -39,8 +39,6 @@ use crate::successes::Successes;
 
 /// The key in a data directory, which is used unless another one is named.
 pub(crate) const KEY_FILE: &str = "backup.key";
-/// The folder of a data directory with the checkpoints that are being uploaded.
-const CHECKPOINTS: &str = "checkpoints";
 /// How many jobs that have ended are remembered.
 const JOBS_KEPT: usize = 20;
 
@@ -142,7 +140,7 @@ impl Backups {
     ) -> Arc<Self> {
         if !database.is_read_only() {
             // A killed process may have left some. If they cannot be removed, they only take room.
-            let _ = fs::remove_dir_all(database.path().join(CHECKPOINTS));
+            let _ = fs::remove_dir_all(database.path().join(CHECKPOINTS_FOLDER));
         }
         Arc::new_cyclic(|this: &Weak<Self>| {
             database.use_repositories(Weak::<Self>::clone(this));
@@ -191,7 +189,7 @@ impl Backups {
     pub(crate) fn scratch(&self) -> Result<TempDir> {
         let parent = match self.database.is_read_only() {
             true => std::env::temp_dir(),
-            false => self.database.path().join(CHECKPOINTS),
+            false => self.database.path().join(CHECKPOINTS_FOLDER),
         };
         let made = fs::create_dir_all(&parent).and_then(|()| tempfile::tempdir_in(&parent));
         made.map_err(BackupError::file("write into", &parent))
@@ -200,6 +198,18 @@ impl Backups {
     pub(crate) fn open_to_write(&self, url: &str) -> Result<Repository> {
         self.open_with_new_key(url)
             .map(|(repository, _)| repository)
+    }
+
+    /// Opens a repository for writing, unless it was deleted. The configured one is made if it is missing.
+    pub(crate) fn open_existing(&self, url: &str) -> Result<Option<Repository>> {
+        let is_there = Repository::exists(url, &self.options.access.credentials()?)?;
+        let is_configured = self
+            .status
+            .get()
+            .is_some_and(|it| it.schedule.url.trim_end_matches('/') == url);
+        (is_there || is_configured)
+            .then(|| self.open_to_write(url))
+            .transpose()
     }
 
     /// Opens a repository for writing. If it is new and there is no key, this makes one and returns its file.
@@ -314,6 +324,7 @@ impl Backups {
         self.run(&self.backing_up, url, start, |job| {
             let (repository, new_key) = self.open_with_new_key(url)?;
             repository.record_holds(&self.holds()?)?;
+            self.successes.note(url)?;
             let backup = self.create(&repository, groups, is_partial, job)?;
             if backup.is_complete {
                 self.successes.update(url, |it| it.backed_up = it.backed_up.max(Some(backup.begun)));
@@ -368,8 +379,8 @@ fn await_turn<'a>(turn: &'a Mutex<()>, job: &Job) -> Result<MutexGuard<'a, ()>> 
     }
 }
 
-/// How long placing or releasing a hold waits for the repository.
-const HOLDS_PATIENCE: Duration = Duration::from_secs(5);
+/// How long a hold or an erasure waits until the repositories list it.
+const LISTING_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Backups {
     /// The state of the configured repository, unless the database is a restored copy that leaves it alone.
@@ -377,6 +388,28 @@ impl Backups {
         self.status
             .get()
             .filter(|_| !self.database.is_unconfirmed())
+    }
+
+    /// Writes to all known repositories. A store that is silent must not hold up a statement, so the write goes on behind it.
+    fn write_to_all(
+        &self,
+        write: impl Fn(&Repository) -> Result<()> + Send + 'static,
+    ) -> Result<(), RepositoryError> {
+        let urls = self.known_repositories();
+        let Some(backups) = self.this.upgrade().filter(|_| !urls.is_empty()) else {
+            return Ok(());
+        };
+        let (done, outcome) = mpsc::channel();
+        background::start("retrograph-lists", move || {
+            let write = |url: &String| backups.open_existing(url)?.as_ref().map_or(Ok(()), &write);
+            let written = urls.iter().map(write).fold(Ok(()), Result::and);
+            // The database must be free to close once the caller goes on.
+            drop(backups);
+            let _ = done.send(written);
+        })?;
+        Ok(outcome
+            .recv_timeout(LISTING_PATIENCE)
+            .map_err(|_| "the repository does not answer")??)
     }
 
     /// Brings the archive up to date before a graph is restored from it.
@@ -464,16 +497,15 @@ impl Repositories for Backups {
         })?)
     }
 
-    fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError> {
-        let Some(status) = self.configured() else {
-            return Ok(None);
-        };
-        let catalog = Catalog::read(&self.open_to_write(&status.schedule.url)?)?;
-        let snapshots = catalog.backups.iter().flat_map(|backup| &backup.snapshots);
-        Ok(snapshots
-            .filter(|it| it.group == group)
-            .map(|it| Version(it.horizon))
-            .min())
+    fn record_erasures(&self) -> Result<(), RepositoryError> {
+        let orders = self.database.erasure_orders()?;
+        self.write_to_all(move |repository| repository.record_erasures(&orders))
+    }
+
+    fn remainders(&self, before: SystemTime) -> Vec<Remainder> {
+        let urls = self.known_repositories().into_iter();
+        urls.filter_map(|url| self.remainder_in(&url, before))
+            .collect()
     }
 
     fn has_archive(&self) -> bool {
@@ -486,21 +518,12 @@ impl Repositories for Backups {
     }
 
     fn record_holds(&self) -> Result<(), RepositoryError> {
-        let (Some(status), Some(backups)) = (self.configured(), self.this.upgrade()) else {
-            return Ok(());
-        };
-        let (url, (done, outcome)) = (status.schedule.url.clone(), mpsc::channel());
-        // A store that is silent must not hold up the statement. The write goes on behind it.
-        background::start("retrograph-holds", move || {
-            let _ = done.send(
-                backups
-                    .open_to_write(&url)
-                    .and_then(|repository| repository.record_holds(&backups.holds()?)),
-            );
-        })?;
-        Ok(outcome
-            .recv_timeout(HOLDS_PATIENCE)
-            .map_err(|_| "the repository does not answer")??)
+        let database = Arc::downgrade(&self.database);
+        self.write_to_all(move |repository| {
+            // They are read last, so that a write which has waited does not put a released hold back.
+            let holds = database.upgrade().map(|it| it.holds()).transpose();
+            repository.record_holds(&holds.map_err(DatabaseError::from)?.unwrap_or_default())
+        })
     }
 
     fn jobs(&self) -> Vec<BackupJob> {

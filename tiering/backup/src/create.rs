@@ -80,6 +80,11 @@ impl Backups {
             is_complete,
             snapshots,
         };
+        let orders = self
+            .database
+            .erasure_orders()
+            .map_err(BackupError::Erasures)?;
+        repository.record_erasures(&orders)?;
         commit(repository, &backup).map(|()| backup)
     }
 

@@ -11,6 +11,9 @@ use retrograph_server::{DatabaseError, RegistryError};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BackupError {
+    /// The erasures cannot be read or carried out.
+    #[error("cannot apply the list of erasures")]
+    Erasures(#[source] retrograph_engine::QueryError),
     /// The object store has failed.
     #[error(transparent)]
     Store(#[from] ObjectError),

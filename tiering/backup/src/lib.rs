@@ -20,6 +20,7 @@ mod catalog;
 mod chunks;
 mod cold;
 mod create;
+mod erasures;
 mod error;
 mod feature;
 mod holds;

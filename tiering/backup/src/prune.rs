@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::catalog::Catalog;
 use crate::chunks::CHUNKS;
-use crate::error::Result;
+use crate::error::{Result, damage_apart};
 use crate::index::Backup;
 use crate::job::in_parallel;
 use crate::name::{self, CLOCK_MARGIN, Time};
@@ -80,7 +80,12 @@ impl Repository {
             .map(|snapshot| snapshot.through - CLOCK_MARGIN)
             .min();
         let mut segments = self.segments_from(0)?;
-        segments.retain(|segment| name::time_of(segment) < first);
+        let mut margin =
+            segments.split_off(segments.partition_point(|it| name::time_of(it) < first));
+        margin.truncate(
+            margin.partition_point(|it| name::time_of(it) < first.map(|time| time + CLOCK_MARGIN)),
+        );
+        segments.extend(self.covered_among(margin, &kept)?);
 
         let mut lists = self.trash()?;
         let listed: HashSet<_> = lists.iter().flat_map(|list| &list.chunks).collect();
@@ -141,7 +146,34 @@ impl Repository {
         })
     }
 
-    fn needed_by(&self, backups: &[&Backup]) -> Result<HashSet<String>> {
+    /// The first of some segments that have nothing after the backups which stay. Only a wrong clock could hide such entries
+    /// in a segment from just before those backups, and an erasure has to wait for every segment.
+    fn covered_among(&self, mut segments: Vec<String>, kept: &[&Backup]) -> Result<Vec<String>> {
+        let mut oldest = HashMap::new();
+        for snapshot in kept.iter().rev().flat_map(|backup| &backup.snapshots) {
+            oldest.insert(&snapshot.line, snapshot.index);
+        }
+        let is_covered = in_parallel(&segments, |name| {
+            let segment = damage_apart(self.read_segment(name))?;
+            Ok(segment.is_ok_and(|segment| {
+                let mut records = segment.records.iter().filter(|it| !it.entries.is_empty());
+                records.all(|record| {
+                    oldest
+                        .get(&record.line)
+                        .is_none_or(|index| record.last <= *index)
+                })
+            }))
+        })?;
+        segments.truncate(
+            is_covered
+                .into_iter()
+                .take_while(|is_covered| *is_covered)
+                .count(),
+        );
+        Ok(segments)
+    }
+
+    pub(crate) fn needed_by(&self, backups: &[&Backup]) -> Result<HashSet<String>> {
         let mut needed = HashSet::new();
         for backup in backups {
             let chunks = in_parallel(&backup.snapshots, |snapshot| self.chunks_of(snapshot))?;

@@ -85,6 +85,12 @@ impl Repository {
         }
     }
 
+    /// Whether a URL has any object of a repository.
+    pub(crate) fn exists(url: &str, credentials: &Credentials) -> Result<bool> {
+        let objects = Objects::open(url, credentials, true)?;
+        Ok(objects.size(DESCRIPTOR)?.is_some() || !objects.list(crate::chunks::CHUNKS)?.is_empty())
+    }
+
     fn read(objects: Objects, key: RepositoryKey) -> Result<Self> {
         let mut repository = Self {
             objects,

@@ -40,7 +40,7 @@ const RETRY: Backoff = Backoff {
 /// How long a stop waits for a repository that is silent.
 const STOP_PATIENCE: Duration = Duration::from_secs(5);
 /// How long the chunks that no backup names are kept, for a backup that is being made.
-const PRUNE_GRACE: Duration = Duration::from_secs(24 * 3_600);
+pub(crate) const PRUNE_GRACE: Duration = Duration::from_secs(24 * 3_600);
 
 /// What a server does with its repository by itself.
 #[derive(Clone, Debug)]

@@ -1,19 +1,17 @@
 //! When this member last knew a repository to be up to date. That is kept in a file, so that a restart does not hide for how
-//! long backups have been failing. The file is advisory: a missing or damaged one is empty, and a failure to write it is ignored.
+//! long backups have been failing, and so that an erasure knows which repositories to wait for. A missing or damaged file is empty.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
 use parking_lot::Mutex;
-use retrograph_server::Database;
+use retrograph_server::{Database, REPOSITORIES_FILE};
 use serde::{Deserialize, Serialize};
 
+use crate::error::{BackupError, Result};
 use crate::name::Time;
 use crate::repository::to_json;
-
-/// The file in a data directory.
-const FILE: &str = "backup.status";
 
 /// What is known of one repository.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +31,7 @@ pub(crate) struct Successes {
 
 impl Successes {
     pub(crate) fn of(database: &Database) -> Self {
-        let path = database.path().join(FILE);
+        let path = database.path().join(REPOSITORIES_FILE);
         let known = fs::read(&path)
             .ok()
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
@@ -41,6 +39,24 @@ impl Successes {
             path: (!database.is_read_only()).then_some(path),
             known: Mutex::new(known.unwrap_or_default()),
         }
+    }
+
+    /// Remembers a repository before the first upload to it, so that an erasure waits for it.
+    pub(crate) fn note(&self, url: &str) -> Result<()> {
+        let (mut known, url) = (self.known.lock(), url.trim_end_matches('/'));
+        if known.contains_key(url) {
+            return Ok(());
+        }
+        known.insert(url.to_owned(), Success::default());
+        self.path.as_ref().map_or(Ok(()), |path| {
+            let written = retrograph_keys::durable::publish(path, &to_json(&*known));
+            written.map_err(BackupError::file("write", path))
+        })
+    }
+
+    /// The repositories of which something is known.
+    pub(crate) fn urls(&self) -> Vec<String> {
+        self.known.lock().keys().cloned().collect()
     }
 
     /// Changes what is known of a repository, and returns it.

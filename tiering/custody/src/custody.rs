@@ -16,7 +16,7 @@ use retrograph_server::{Field, GraphChange};
 use crate::OMBUDSPERSON;
 use crate::procedure::refused;
 use crate::two_persons::TwoPersons;
-use crate::{erasure, escrow, holds, keyring, texts, upkeep};
+use crate::{erasure, escrow, holds, keyring, seal, texts, upkeep};
 
 /// Opens the object store at a URL for writing.
 pub type OpenStore = Arc<dyn Fn(&str) -> Result<Objects, String> + Send + Sync>;
@@ -35,6 +35,11 @@ pub struct Custody {
     pub(crate) backing_up: Mutex<keyring::Probes>,
     /// Whether a restored database has got the deferred erasures that the backup of the keyring knows.
     pub(crate) has_recovered: AtomicBool,
+    /// Whether tasks do the upkeep. Otherwise each call does it before it returns.
+    pub(crate) is_served: bool,
+    /// Held while the leader asks the members about erasures, and records their answers.
+    pub(crate) advancing: Mutex<()>,
+    pub(crate) work: erasure::member::Work,
 }
 
 /// Legal holds, erasure, the backup of the keyring, and escrow.
@@ -59,6 +64,7 @@ impl Extension for Feature {
         }
         registry.record("TextRetention", Fate::Derived(texts::SETTING))?;
         let custody = Custody::attach(registry, Arc::clone(&self.open_store));
+        upkeep::start_erasing(registry, &custody)?;
         upkeep::start(registry, custody)
     }
 }
@@ -76,11 +82,15 @@ impl Custody {
             changing: Mutex::default(),
             backing_up: Mutex::default(),
             has_recovered: AtomicBool::default(),
+            is_served: registry.server().is_some(),
+            advancing: Mutex::default(),
+            work: erasure::member::Work::default(),
         });
         let declared = [
             holds::procedures(),
             erasure::procedures(),
             keyring::procedures(),
+            seal::procedures(),
             texts::procedures(),
         ];
         for procedure in declared.into_iter().flatten() {
@@ -127,6 +137,10 @@ impl Custody {
         registry.answer(keyring::TOPIC, move |member, question| {
             keyring::answer(&answering, member, question)
         });
+        let answering = Arc::clone(&custody);
+        registry.answer(erasure::member::TOPIC, move |_, question| {
+            erasure::member::answer(&answering, question)
+        });
         custody
     }
 
@@ -157,7 +171,18 @@ impl Custody {
                 false => Ok(()),
             })
         };
-        let settled = keyring::maintain(self, &database);
+        // Each member knows the repositories that it has backed up to. A later backup tries again after a failure.
+        if let Some(repositories) = database
+            .repositories()
+            .filter(|_| self.is_served && has_records(&database, "Hold"))
+        {
+            let _ = repositories.record_holds();
+        }
+        let advanced = match self.is_served {
+            true => erasure::progress::advance(self, &database).map(drop),
+            false => erasure::progress::await_members(self, &database),
+        };
+        let settled = advanced.and(keyring::maintain(self, &database));
         let _changing = self.changing.lock();
         let recorded = database
             .leads()

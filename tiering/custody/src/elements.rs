@@ -1,9 +1,10 @@
-//! The elements that the query of a hold or of an erasure finds.
+//! The elements that a query finds, such as that of a hold or of an erasure.
 
 use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use retrograph_engine::output::element_of;
 use retrograph_engine::{
     Control, Origin, Parameters, QueryError, Refusal, RowSink, RunOptions, Views,
 };
@@ -13,6 +14,24 @@ use retrograph_graph::{Graph, GraphError};
 use retrograph_identity::{UserAuthorizer, on_standby};
 
 use crate::procedure::{Call, refused};
+
+/// Calls a function for each row whose first column is the id of an element, with that element and the other columns.
+pub(crate) struct EachRow<F>(pub F);
+
+impl<F: FnMut(ElementId, &[Value])> RowSink for EachRow<F> {
+    fn columns(&mut self, _: &[Arc<str>]) -> Result<(), QueryError> {
+        Ok(())
+    }
+
+    fn row(&mut self, row: &[Value], _: &Views) -> Result<Control, QueryError> {
+        if let [Value::String(id), rest @ ..] = row
+            && let Some(element) = element_of(id)
+        {
+            (self.0)(element, rest);
+        }
+        Ok(Control::Continue)
+    }
+}
 
 /// Collects elements until it has more than its limit.
 struct Found {
@@ -66,6 +85,34 @@ pub(crate) fn find(
     (text, options): (&str, &Map),
     limit: usize,
 ) -> Result<Option<BTreeSet<ElementId>>, QueryError> {
+    let elements = run(call, graph, (text, options), limit)?;
+    if elements.is_empty() {
+        return Err(refused(
+            "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones. \
+             An erased subject is not found by an erased value; see `retrograph erasure list`. \
+             An element that retention has removed can be erased by its id (--element)",
+        ));
+    }
+    Ok((elements.len() <= limit).then_some(elements))
+}
+
+/// Refuses a caller who could not find all elements of the graph with a query.
+pub(crate) fn check_readable(call: &Call<'_, '_>, graph: &Arc<Graph>) -> Result<(), QueryError> {
+    run(
+        call,
+        graph,
+        ("MATCH (n) RETURN n LIMIT 0", &Map::default()),
+        0,
+    )
+    .map(drop)
+}
+
+fn run(
+    call: &Call<'_, '_>,
+    graph: &Arc<Graph>,
+    (text, options): (&str, &Map),
+    limit: usize,
+) -> Result<BTreeSet<ElementId>, QueryError> {
     let (name, authorizer) = (
         call.arguments.text(0)?,
         call.context.caller.authorizer.as_ref(),
@@ -112,12 +159,5 @@ pub(crate) fn find(
     };
     call.database
         .run_argument(graph, (call.name, text), &parameters, &options, &mut found)?;
-    if found.elements.is_empty() {
-        return Err(refused(
-            "the query returns no node and no relationship; return the elements themselves, and use AS OF for deleted ones. \
-             An erased subject is not found by a personal value; see `retrograph erasure list`. \
-             An element that retention has removed cannot be found, and older backups keep its values",
-        ));
-    }
-    Ok((found.elements.len() <= limit).then_some(found.elements))
+    Ok(found.elements)
 }

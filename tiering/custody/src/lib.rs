@@ -1,6 +1,6 @@
 //! Legal holds, erasure, the backup of the keyring, and escrow.
 //!
-//! [`Feature`] gives a database the procedures `hold.*`, `erasure.*`, `keyring.*` and `graph.retainTexts`. Where users log in, it
+//! [`Feature`] gives a database the procedures `hold.*`, `erasure.*`, `keyring.*`, `graph.seal` and `graph.retainTexts`. Where users log in, it
 //! adds `hold.release` and `escrow.*`. A server also runs a task, which finishes whatever had to wait.
 //!
 //! All state is in the graph `system`, so it survives a failover. Holds, erasures and dropped graphs are ordered by its
@@ -13,6 +13,7 @@ mod escrow;
 mod holds;
 mod keyring;
 mod procedure;
+mod seal;
 mod texts;
 mod two_persons;
 mod upkeep;

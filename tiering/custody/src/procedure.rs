@@ -65,6 +65,11 @@ impl Call<'_, '_> {
         Ok(records.into_iter().filter_map(seen).collect())
     }
 
+    /// Fails once the call is cancelled or has run out of time.
+    pub fn check(&self) -> Result<(), QueryError> {
+        (self.context.check)(0).map(drop)
+    }
+
     /// A commit of the caller.
     pub fn by(&self, activity: String) -> CommitInfo {
         let caller = self.context.caller;

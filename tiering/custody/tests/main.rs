@@ -8,6 +8,7 @@ mod holds;
 mod model;
 mod personal;
 mod reach;
+mod redaction;
 mod stores;
 mod support;
 mod twin;

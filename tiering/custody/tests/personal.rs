@@ -169,7 +169,7 @@ fn a_policy_can_hide_a_personal_property_but_not_depend_on_it() {
 }
 
 #[test]
-fn existing_values_are_sealed_when_they_are_written_again_and_their_past_stays() {
+fn existing_values_are_sealed_when_they_are_written_again_and_an_erasure_redacts_their_past() {
     let site = Site::new();
     site.owner("g", "CREATE (:Person {id: 1, email: 'old@example.org'})");
     site.owner("g", DECLARE);
@@ -180,12 +180,6 @@ fn existing_values_are_sealed_when_they_are_written_again_and_their_past_stays()
         ),
         "1"
     );
-    site.refuses(
-        Some("root"),
-        "system",
-        "CALL erasure.request('g', 'MATCH (p) RETURN p')",
-        "plain properties are: email, id",
-    );
     site.owner(
         "g",
         "MATCH (p:Person) CALL (p) { SET p.email = p.email } IN TRANSACTIONS",
@@ -194,11 +188,11 @@ fn existing_values_are_sealed_when_they_are_written_again_and_their_past_stays()
         "root",
         "CALL erasure.request('g', 'MATCH (p) RETURN p') YIELD state, erases, keeps",
     );
-    assert_eq!(erased, "partial,[email],[email, id]");
+    assert_eq!(erased, "final,[email],[id]");
     assert_eq!(site.emails("g"), "null");
     assert_eq!(
         site.owner("g", "AS OF VERSION 1 MATCH (p) RETURN p.email"),
-        "old@example.org"
+        "null"
     );
 }
 
@@ -351,8 +345,6 @@ fn no_materialised_view_keeps_a_personal_value() {
         );
     }
     assert_eq!(site.owner("g", emails), "ann@example.org");
-    site.erase("g", 1);
-    assert_eq!(site.owner("g", emails), "null");
     assert_eq!(
         site.owner(
             "g",
@@ -360,4 +352,6 @@ fn no_materialised_view_keeps_a_personal_value() {
         ),
         "set aside;ready"
     );
+    site.erase("g", 1);
+    assert_eq!(site.owner("g", emails), "null");
 }

@@ -30,16 +30,17 @@ fn a_fork_is_reached_after_retention_has_passed_the_version_at_which_it_was_made
 }
 
 #[test]
-fn a_fork_of_a_dropped_fork_is_reached_and_the_dropped_one_is_named() {
+fn a_fork_of_a_dropped_fork_is_reached_and_so_are_the_backups_of_the_dropped_one() {
     let site = with_own_keys_in_a_fork();
     site.owner("system", "CALL graph.fork('fork', 'grandchild')");
+    site.back_up();
     site.owner("system", "DROP DATABASE fork");
     let erased = site.erase("g", 9);
-    assert!(
-        erased.starts_with("partial,[graph `fork` is dropped"),
-        "{erased}"
-    );
+    assert!(erased.starts_with("erased,[older backups in "), "{erased}");
     assert!(!site.emails("grandchild").contains("nine"));
+    let restored = site.restored();
+    let sealed = "MATCH (p:Person {id: 9}) RETURN p.email";
+    assert_eq!(restored.owner("fork", sealed), "null");
     // This one had its key before the fork.
     assert_eq!(site.erase("g", 1), "final,[]");
 }
@@ -60,26 +61,21 @@ fn a_deferred_erasure_reaches_the_keys_that_were_made_while_it_waited() {
 }
 
 #[test]
-fn a_personal_property_that_was_never_sealed_makes_the_signed_record_partial() {
+fn a_personal_property_that_was_never_sealed_is_redacted() {
     let site = Site::with_people();
     site.owner("g", "MATCH (p:Person {id: 1}) SET p.phone = '555'");
     site.owner(
         "g",
         "CREATE CONSTRAINT FOR (p:Person) REQUIRE p.phone IS PERSONAL",
     );
-    assert_eq!(
-        site.erase("g", 1),
-        "partial,[the property `phone` has plain versions]"
-    );
+    assert_eq!(site.erase("g", 1), "final,[]");
+    let phones = "FOR SYSTEM_TIME ALL MATCH (p:Person) RETURN count(p.phone)";
+    assert_eq!(site.owner("g", phones), "0");
     let record = site.owner(
         "system",
         "CALL erasure.list() YIELD id CALL erasure.record(id) YIELD record RETURN record",
     );
-    for part in [
-        r#""state": "partial""#,
-        r#""final": false"#,
-        r#""finalSince": null"#,
-    ] {
+    for part in [r#""final": true"#, "\"redacted\": [\n      \"phone\""] {
         assert!(record.contains(part), "{record}");
     }
 }
@@ -181,7 +177,7 @@ fn refactoring_does_not_unseal_a_personal_value() {
 }
 
 #[test]
-fn a_backup_from_before_the_values_were_sealed_makes_an_erasure_partial() {
+fn a_backup_from_before_the_values_were_sealed_delays_an_erasure_and_is_restored_without_them() {
     let site = Site::new();
     site.owner("g", "CREATE (:Person {id: 1, email: 'old@example.org'})");
     site.back_up();
@@ -202,9 +198,7 @@ fn a_backup_from_before_the_values_were_sealed_makes_an_erasure_partial() {
         log_bytes_max: 0,
     };
     let _service = Service::start(&site.backups, schedule).unwrap();
-    assert!(
-        site.erase("g", 1)
-            .starts_with("partial,[the repository has backups from before")
-    );
+    assert!(site.erase("g", 1).starts_with("erased,[older backups in "));
+    assert_eq!(site.restored().emails("g"), "null");
     assert_eq!(site.erase("g", 2), "final,[]");
 }

@@ -167,8 +167,13 @@ impl Site {
     }
 
     pub fn reopened(self) -> Self {
+        self.reopened_after(|| ())
+    }
+
+    pub fn reopened_after(self, while_closed: impl FnOnce()) -> Self {
         let (data, outside) = (self.database.path().to_owned(), Arc::clone(&self.outside));
         drop(self);
+        while_closed();
         Self::open(&data, outside)
     }
 

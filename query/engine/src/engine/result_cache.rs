@@ -16,6 +16,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use retrograph_graph::encoding::canonical::canonical;
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::redaction::PastId;
 use retrograph_graph::value::Value;
 use retrograph_graph::{GraphError, GraphRead, Noted};
 
@@ -34,8 +35,7 @@ const TIME_PER_CHANGE: Duration = Duration::from_micros(20);
 /// What is asked.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Question {
-    graph: [u8; 16],
-    incarnation: u64,
+    past: PastId,
     /// `None` for whichever version.
     version: Option<Version>,
     valid_at: Option<SystemTime>,
@@ -53,7 +53,7 @@ impl Question {
             && prepared.mode.is_none()
             && !prepared.slots.is_empty()
             && !prepared.plan.is_secret;
-        let identity = is_lasting.then(|| read.identity())??;
+        let past = is_lasting.then(|| read.past_id())??;
         let mut bytes = Vec::new();
         for (place, value) in (0..).zip(parameters) {
             if prepared.plan.moment_parameter != Some(place) {
@@ -61,8 +61,7 @@ impl Question {
             }
         }
         Some(Self {
-            graph: identity.graph,
-            incarnation: identity.incarnation,
+            past,
             version: Some(read.version()),
             valid_at: read.valid_instant(),
             text: Arc::clone(&prepared.text),
@@ -235,7 +234,7 @@ impl PastAnswers {
         let is_of_graph = |question: &&Question| {
             identity
                 .as_ref()
-                .is_some_and(|identity| identity.graph == question.graph)
+                .is_some_and(|identity| identity.graph == question.past.incarnation.0)
         };
         for question in Vec::from_iter(kept.answers.keys().filter(is_of_graph).cloned()) {
             kept.forget(&question);

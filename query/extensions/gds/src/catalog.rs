@@ -9,6 +9,7 @@ use retrograph_engine::plan::Access;
 use retrograph_engine::{QueryError, RequiredPrivileges, Reservation, ViewRequest};
 use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{ElementId, Version};
+use retrograph_graph::redaction::PastId;
 use retrograph_graph::visibility::Visibility;
 
 use crate::call::Call;
@@ -21,8 +22,8 @@ const PROJECTIONS_MAX: usize = 1_000;
 /// Whose projections a call sees.
 #[derive(Clone)]
 pub(crate) struct Owner {
-    /// The user, and the identity of the graph.
-    key: (Arc<str>, Option<([u8; 16], u64)>),
+    /// The user, and the past of the graph. A projection from before an erasure may hold an erased value, and is not found again.
+    key: (Arc<str>, Option<PastId>),
     graph_name: Arc<str>,
     visibility: Option<Arc<Visibility>>,
 }
@@ -41,7 +42,7 @@ impl Owner {
                     .on_behalf_of
                     .clone()
                     .unwrap_or_else(|| caller.actor.clone()),
-                context.read.identity().map(|it| (it.graph, it.incarnation)),
+                context.read.past_id(),
             ),
             graph_name: caller.origin.database().into(),
             visibility: restriction.and_then(|it| it.visibility),
@@ -71,7 +72,7 @@ pub(crate) struct Catalog(Mutex<Vec<Shelf>>);
 
 fn missing(name: &str) -> QueryError {
     refused(format!(
-        "Graph with name `{name}` does not exist. A projection belongs to one user on one member, and ends with a restart or when that user may see less of the graph. In a cluster, use it outside of read transactions, which stay on the member that they begin at"
+        "Graph with name `{name}` does not exist. A projection belongs to one user on one member, and ends with a restart, with an erasure, or when that user may see less of the graph. In a cluster, use it outside of read transactions, which stay on the member that they begin at"
     ))
 }
 
@@ -220,9 +221,9 @@ impl Catalog {
         );
         projection.times = [before.map_or(now, |it| it.times[0]), now];
         let is_open = |owner: &Owner| {
-            call.database.graph(&owner.graph_name).is_ok_and(|graph| {
-                graph.identity().map(|it| (it.graph, it.incarnation)) == owner.key.1
-            })
+            call.database
+                .graph(&owner.graph_name)
+                .is_ok_and(|graph| graph.read_latest().past_id() == owner.key.1)
         };
         // Nobody can drop the projections of a graph that is gone.
         self.0.lock().retain(|shelf| {

@@ -224,7 +224,7 @@ impl View {
     ) -> Result<bool, Failure> {
         if let Some(rows) = stored {
             let from = rows.moment.clone();
-            let is_ahead = from.incarnation == moment.incarnation && from.version > moment.version;
+            let is_ahead = from.past == moment.past && from.version > moment.version;
             let changes_max = match effort {
                 Effort::Build if !is_ahead => {
                     let read = runner.graph.read_latest();

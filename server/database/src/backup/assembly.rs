@@ -7,6 +7,7 @@ use std::sync::Arc;
 use retrograph_graph::cold::ColdReader;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::{RocksOptions, RocksStore, sync_directory};
+use retrograph_graph::redaction::Order;
 use retrograph_graph::{Graph, GraphError, GraphOptions};
 use retrograph_raft::{GroupId, LogIndex, LogPosition, LogStore, Term, begin_after};
 
@@ -103,6 +104,14 @@ impl Assembly {
             },
         );
         Ok(())
+    }
+
+    /// Has every restore from the backup carry out some erasures.
+    ///
+    /// # Errors
+    /// The directory cannot be written.
+    pub fn list_erasures(&self, orders: &[Order]) -> Result<(), DatabaseError> {
+        Ok(crate::erasure::write_orders(self.directory.path(), orders)?)
     }
 
     /// Ends with a backup from which single graphs can be restored.

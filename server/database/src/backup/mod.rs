@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use retrograph_graph::Graph;
+use retrograph_graph::clock::{Clock as _, MachineClock};
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::{create_durably, sync_directory};
 use retrograph_raft::{GroupId, LogIndex, LogOptions, LogPosition, LogStore, begin_after};
@@ -85,12 +86,14 @@ impl Database {
             }
             made => made.map_err(|error| failed("create", error))?,
         }
+        let begun = MachineClock.now();
         let made = self.write_backup(&unfinished).and_then(|note| {
             let graphs = complete(&unfinished)?;
             note.write(&unfinished)?;
             let parent = target.parent().unwrap_or(Path::new("."));
             let renamed = fs::rename(&unfinished, target).and_then(|()| sync_directory(parent));
             renamed.map_err(|error| failed("write", error))?;
+            self.note_backup_directory(target, begun)?;
             let missing = note.missing;
             Ok(Backup { graphs, missing })
         });

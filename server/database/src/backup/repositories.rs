@@ -8,6 +8,7 @@ use retrograph_graph::CommitInfo;
 use retrograph_graph::ids::{SystemTime, Version};
 
 use crate::database::Database;
+use crate::erasure::Remainder;
 
 /// Why work on a repository has failed.
 pub type RepositoryError = Box<dyn std::error::Error + Send + Sync>;
@@ -95,11 +96,14 @@ pub trait Repositories: Send + Sync {
         cancel: &CancelToken,
     ) -> Result<(), RepositoryError>;
 
-    /// The oldest version of the graph of a group that the configured repository can restore, if there is any.
+    /// Adds the erasures of the database to the lists of all repositories that this member has used.
     ///
     /// # Errors
-    /// The repository cannot be read.
-    fn oldest_version(&self, group: u64) -> Result<Option<Version>, RepositoryError>;
+    /// A repository cannot be written.
+    fn record_erasures(&self) -> Result<(), RepositoryError>;
+
+    /// Those of the same repositories that still have something from before an instant, or cannot be read.
+    fn remainders(&self, before: SystemTime) -> Vec<Remainder>;
 
     /// Whether the log is archived.
     fn has_archive(&self) -> bool;
@@ -115,7 +119,7 @@ pub trait Repositories: Send + Sync {
         needs_backup: bool,
     ) -> Result<(), RepositoryError>;
 
-    /// Tells the configured repository, if there is one, which legal holds are in force.
+    /// Tells all repositories that this member has used which legal holds are in force.
     ///
     /// # Errors
     /// The repository cannot be written.

@@ -7,8 +7,9 @@ use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use retrograph_graph::encoding::varint::Reader;
 use retrograph_graph::kv::{Family, RocksOptions, StoreError, WriteBatch};
-use retrograph_graph::rows::meta::IDENTITY_KEY;
+use retrograph_graph::rows::meta::{IDENTITY_KEY, Identity};
 use retrograph_raft::{GroupId, LogIndex, LogPosition, Pause, Term};
 use serde::{Deserialize, Serialize};
 
@@ -133,7 +134,17 @@ impl Database {
             let place = Place::new(self.directory.groups(), to, RocksOptions::default());
             let store = place.open(false)?;
             let mut batch = WriteBatch::default();
-            batch.put(Family::Meta, &IDENTITY_KEY, identity);
+            // Each member destroys the salt key at its own time, so the row keeps the key that it has.
+            let own = store.get(Family::Meta, &IDENTITY_KEY)?.unwrap_or_default();
+            let read = |row| Identity::decode(&mut Reader::new(row));
+            let mut row = Vec::new();
+            match (read(identity), read(&own)) {
+                (Ok(new), Ok(Identity { salt_key, .. })) => {
+                    Identity { salt_key, ..new }.encode(&mut row)
+                }
+                _ => row.extend(identity),
+            }
+            batch.put(Family::Meta, &IDENTITY_KEY, &row);
             store.write(batch)?;
             store.flush()
         };

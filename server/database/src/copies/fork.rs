@@ -106,6 +106,10 @@ impl Database {
             name: name.to_owned(),
             source,
         };
+        let erasing = |source| DatabaseError::Erasure {
+            name: to.to_owned(),
+            source: Box::new(source),
+        };
         let system = self.system.graph();
         // Writes are held while the graph is copied, which only its leader can do.
         if let Ok(original) = source.graph(name) {
@@ -148,6 +152,7 @@ impl Database {
                     .map_err(|error| failed(error.into()))?;
             }
             let last = fork.latest();
+            self.repeat_erasures(&fork, source).map_err(erasing)?;
             if let Some(version) = version.filter(|version| *version < last) {
                 self.bring_back(&fork, version, &by).map_err(failed)?;
             }

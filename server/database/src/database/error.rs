@@ -23,6 +23,18 @@ use crate::residency::ResidencyError;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DatabaseError {
+    /// The keyring cannot be moved.
+    #[error(transparent)]
+    Keyring(crate::keyring::KeyringError),
+    /// The erasures cannot be carried out in a copy of a graph, so the copy is not made.
+    #[error("cannot repeat the erasures in graph `{name}`")]
+    Erasure {
+        /// The copy.
+        name: String,
+        /// The cause.
+        #[source]
+        source: Box<retrograph_engine::QueryError>,
+    },
     /// A graph cannot be dropped.
     #[error(
         "graph `{name}` is under legal hold {id} (case {case}), and cannot be dropped until the hold is released"

@@ -29,7 +29,7 @@ use retrograph_graph::personal::SubjectKeys;
 use retrograph_keyring::{DamagedKeyring, KeyName, Keyring};
 use sha2::{Digest as _, Sha256};
 
-pub use self::file::{KEYRING_FILE, restore_keyring};
+pub use self::file::{KEYRING_FILE, move_keyring, restore_keyring};
 use self::orders::Orders;
 use crate::database::Database;
 use crate::registry::RegistryError;
@@ -99,30 +99,21 @@ pub const fn subject_key(key_id: u64) -> KeyName {
     }
 }
 
-fn domain(kind: u64, of: &[u8]) -> u64 {
-    let hash: [u8; 32] = Sha256::new()
-        .chain_update(b"retrograph key domain")
-        .chain_update(of)
-        .finalize()
-        .into();
+fn domain(kind: u64, hash: [u8; 32]) -> u64 {
     kind << 62 | u64::from_be_bytes(hash.as_chunks().0[0]) >> 2
 }
 
 /// The domain of the openings that the graph with an id makes.
 #[must_use]
 pub fn text_domain(graph: [u8; 16]) -> u64 {
-    domain(1, &graph)
+    let hash = Sha256::new_with_prefix(b"retrograph key domain").chain_update(graph);
+    domain(1, hash.finalize().into())
 }
 
-/// The domain that a graph shares with its forks and restored copies, all of which keep its first salt key.
+/// The domain that a graph shares with its forks and restored copies.
 #[must_use]
 pub fn generation_domain(graph: &Graph) -> u64 {
-    domain(
-        2,
-        &graph
-            .identity()
-            .map_or([0; 32], |identity| identity.salt_key),
-    )
+    domain(2, graph.identity().map_or([0; 32], |it| it.family()))
 }
 
 #[derive(Default)]
@@ -165,6 +156,11 @@ impl MemberKeyring {
         }
     }
 
+    /// The directory of the file.
+    fn location(&self) -> Result<PathBuf, KeyringError> {
+        file::location(&self.directory)
+    }
+
     pub(crate) fn follow(&self, system: &Arc<Graph>) {
         self.system.get_or_init(|| Arc::downgrade(system));
     }
@@ -201,7 +197,7 @@ impl MemberKeyring {
         state: &mut State,
     ) -> Result<Arc<Keyring>, KeyringError> {
         if state.local.is_none() {
-            state.local = file::read(&self.directory)?.map(Arc::new);
+            state.local = file::read(&self.location()?)?.map(Arc::new);
         }
         let read = system.read_latest();
         let orders = Orders::read(&read, state.applied)?;
@@ -221,7 +217,7 @@ impl MemberKeyring {
         usable.ok_or_else(|| match &state.wanted {
             Some(id) => KeyringError::Missing {
                 id: id.to_string(),
-                directory: self.directory.clone(),
+                directory: self.location().unwrap_or_else(|_| self.directory.clone()),
             },
             None => KeyringError::None,
         })
@@ -234,7 +230,7 @@ impl MemberKeyring {
     pub fn save(&self) -> Result<Arc<Keyring>, KeyringError> {
         let mut state = self.state.lock();
         let keyring = self.refresh(&self.system()?, &mut state)?;
-        if state.is_dirty || !self.directory.join(KEYRING_FILE).exists() {
+        if state.is_dirty || !self.location()?.join(KEYRING_FILE).exists() {
             self.write(&keyring)?;
             state.is_dirty = false;
         }
@@ -248,7 +244,7 @@ impl MemberKeyring {
                 &self.directory,
                 std::io::ErrorKind::ReadOnlyFilesystem.into(),
             )),
-            false => file::write(&self.directory, keyring),
+            false => file::write(&self.location()?, keyring),
         }
     }
 
@@ -263,7 +259,7 @@ impl MemberKeyring {
             there => return there,
         }
         if let Some(unrelated) = state.local.take() {
-            file::set_aside(&self.directory, &unrelated)?;
+            file::set_aside(&self.location()?, &unrelated)?;
         }
         self.write(&keyring)?;
         *state = State::default();

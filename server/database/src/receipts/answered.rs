@@ -34,6 +34,8 @@ pub(super) struct Asked {
     pub secret: Secret,
     /// How the opening is sealed, unless it is kept in plain.
     pub sealing: Option<Sealing>,
+    /// Whether the graph was redacted while the query ran. The erasure may have examined the openings without this one.
+    pub is_overtaken: bool,
 }
 
 /// What a statement is about.
@@ -200,6 +202,7 @@ fn unsent(asked: &Asked, statement: &Statement, opening: &Opening) -> Unsent {
         id: statement.id.0,
         public: statement.encode(),
         private: match &asked.sealing {
+            _ if asked.is_overtaken => super::erased_opening(Attribution::of(opening)),
             _ if bytes.len() > OPENING_BYTES_MAX => {
                 without_text(statement, Attribution::of(opening))
             }

@@ -152,7 +152,7 @@ pub struct Attribution {
 }
 
 impl Attribution {
-    pub(super) fn of(opening: &Opening) -> Self {
+    pub(crate) fn of(opening: &Opening) -> Self {
         let parameters = read_parameters(&opening.parameters).unwrap_or_default();
         let text = |value: &Value| match value {
             Value::String(text) => Some(Arc::clone(text)),

@@ -45,6 +45,7 @@ use retrograph_engine::{
 use retrograph_errors::ErrorCode;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::Version;
+use retrograph_graph::redaction::REFUSES_ERASED;
 use retrograph_graph::{CommitError, Graph, GraphError};
 use retrograph_heads::{HeadError, SignHeadError};
 use retrograph_keys::{KeyError, KeyNameError, LockReason};
@@ -74,6 +75,7 @@ pub use records::keep_records;
 pub use replay::{Difference, Replay, ReplayError, Verdict};
 use sealed::Sealing;
 pub use sealed::Withheld;
+pub(crate) use sealed::{erased_opening, sealing_keys};
 pub use spend::spend_of;
 pub use traffic::{RecordedRequest, Traffic};
 pub use values::{read_parameters, write as write_output, write_parameters};
@@ -321,6 +323,12 @@ impl Database {
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), QueryError> {
         let (graph, wants_receipt) = (scope.graph(), wanted != Wanted::Nothing);
+        let guarded = parameters.contains_key(REFUSES_ERASED).then(|| {
+            let mut options = options.clone();
+            options.commit.refuses_erased = true;
+            options
+        });
+        let options = guarded.as_ref().unwrap_or(options);
         let begun_with = match scope {
             Scope::Alone(_) => options,
             Scope::Within(transaction) => transaction.options(),
@@ -378,6 +386,7 @@ impl Database {
             ..options.clone()
         };
         let (secret, horizon, none) = (Secret(rand::random()), graph.horizon(), Parameters::new());
+        let redacted_at = graph.last_redaction();
         let spent = || slot.as_ref().and_then(|slot| slot.get());
         let asked = |parameters, is_refused| Asked {
             graph: Arc::clone(graph),
@@ -387,6 +396,7 @@ impl Database {
             purpose: commit.purpose.clone(),
             secret: secret.clone(),
             sealing: sealing.clone(),
+            is_overtaken: graph.last_redaction() != redacted_at,
         };
         let mut rows = HashedRows::new(sink, &secret);
         let ran = scope.run(&self.engine, text, parameters, &options, &mut rows);
@@ -597,7 +607,7 @@ impl Database {
     }
 
     /// Waits until what is to be stated soon is, though not for ever.
-    pub(crate) fn finish_stating(&self) {
+    pub fn finish_stating(&self) {
         self.receipts.outbox.drain();
     }
 }

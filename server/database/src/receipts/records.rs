@@ -29,7 +29,7 @@ use crate::database::Database;
 use crate::health::report;
 
 /// The last id that a receipt can have.
-pub(super) const LAST_RECEIPT: [u8; 16] = id_of(&[0xef], 0xff);
+pub(crate) const LAST_RECEIPT: [u8; 16] = id_of(&[0xef], 0xff);
 
 const HEAD: u8 = 0xf1;
 const KEY: u8 = 0xf2;

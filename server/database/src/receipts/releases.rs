@@ -85,6 +85,7 @@ impl Release {
             .map_err(|error| error.of_query(None))?;
         let kept = database.keep(Answered {
             asked: Asked {
+                is_overtaken: false,
                 graph,
                 text: format!("CALL {procedure}({})", names.join(", ")),
                 parameters: write_parameters(&parameters),

@@ -14,6 +14,7 @@ use retrograph_engine::{
 };
 use retrograph_engine::{Authorizer, ViewRequest};
 use retrograph_graph::ids::{SystemTime, Version};
+use retrograph_graph::redaction::Redaction;
 use retrograph_graph::value::Value;
 use retrograph_graph::visibility::Visibility;
 use retrograph_graph::{CommitInfo, Graph, GraphError};
@@ -21,6 +22,7 @@ use retrograph_ledger::Hash;
 use retrograph_receipt::{Opening, Plan, RowOrder, RowProof, Statement};
 use sha2::{Digest as _, Sha256};
 
+use super::openings::KeptOpening;
 use super::pins::{Pins, VALID_AT_ASKED};
 use super::recorded_policy::RecordedPolicy;
 use super::rows::HashedRows;
@@ -315,6 +317,23 @@ impl Database {
         }))
     }
 
+    /// The distinct rows that the query of a receipt gives now, whether or not they are those of the receipt.
+    pub(crate) fn rows_again(
+        &self,
+        graph: &Arc<Graph>,
+        statement: &Statement,
+        opening: &Opening,
+        ending: Ending,
+    ) -> Result<Vec<Vec<Output>>, ReplayError> {
+        let replayer = Replayer {
+            ending,
+            visibility: None,
+        };
+        let asking = Asking::new(self, graph, statement, opening, &replayer)?;
+        let rows = asking.answer(&asking.options, true)?.rows;
+        Ok(rows.into_values().map(|(_, row)| row).collect())
+    }
+
     /// The proof that one row was in the answer of a receipt, without the others; `None` if the answer has fewer rows.
     /// Rows are counted from 1, in the order in which the query gives them.
     ///
@@ -533,6 +552,27 @@ impl<'a> Asking<'a> {
         })
     }
 
+    /// Whether a later redaction explains another answer. It does not if it has examined the opening and has kept it.
+    fn may_have_read_redacted(&self) -> bool {
+        let (graph, statement) = (self.graph, self.statement);
+        let seen = self
+            .options
+            .circumstances
+            .map_or(Version(statement.version), |it| it.latest);
+        let is_later = |it: &Arc<Redaction>| it.version > seen && it.extent.removes_values();
+        let is_kept = || {
+            let mut is_whole = false;
+            graph.statements([statement.id.0; 2], |stated| {
+                is_whole = KeptOpening::read(graph, statement, stated.private)?
+                    .opening()
+                    .is_some();
+                Ok::<_, GraphError>(false)
+            })?;
+            Ok::<_, GraphError>(is_whole && graph.unexamined_redactions()?.is_empty())
+        };
+        graph.redactions().iter().any(is_later) && is_kept().ok() != Some(true)
+    }
+
     /// Why a run says nothing for or against the receipt, if so. `fits` is whether it gave the stated root.
     fn excuse(&self, ran: Result<&Drawn, &ReplayError>, fits: bool) -> Option<ReplayError> {
         let has_drawn = |source| ran.is_ok_and(|drawn| drawn.has(source));
@@ -545,7 +585,8 @@ impl<'a> Asking<'a> {
                 .options
                 .subjects
                 .as_ref()
-                .is_some_and(|trace| trace.has_met_erased()) =>
+                .is_some_and(|trace| trace.has_met_erased())
+                || self.may_have_read_redacted() =>
             {
                 return Some(ReplayError::Erased);
             }

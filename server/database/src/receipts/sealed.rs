@@ -28,6 +28,12 @@ use crate::keyring::{MemberKeyring, generation_domain, subject_key, text_domain}
 
 const SEALED: u8 = 0;
 
+/// The only key of an opening that a redaction has erased. No keyring has it.
+const ERASED: KeyName = KeyName {
+    domain: u64::MAX,
+    number: u64::MAX,
+};
+
 /// What is noted before a query runs whose opening is to be sealed.
 #[derive(Clone)]
 pub(super) struct Sealing {
@@ -49,7 +55,8 @@ impl Sealing {
                 })
             })
         };
-        if !parameters.keys().all(is_used) {
+        // The scan of a private query is not traced.
+        if !parameters.keys().all(is_used) || retrograph_cypher::is_private(text) {
             sealing.trace.note_any();
         }
         Some(sealing)
@@ -121,6 +128,17 @@ fn header(names: &[KeyName], attribution: Attribution) -> Vec<u8> {
 /// The bytes that are kept in place of an opening that is too long.
 pub(super) fn without_text(statement: &Statement, attribution: Attribution) -> Vec<u8> {
     header(&[text_key(statement)], attribution)
+}
+
+/// The bytes that are kept in place of an opening that is erased.
+pub(crate) fn erased_opening(attribution: Attribution) -> Vec<u8> {
+    header(&[ERASED], attribution)
+}
+
+/// The keys under which some kept bytes have a ciphertext.
+pub(crate) fn sealing_keys(kept: &[u8]) -> Vec<KeyName> {
+    let sealed = SealedOpening::read(kept).filter(|it| !it.ciphertext.is_empty());
+    sealed.map(|it| it.names).unwrap_or_default()
 }
 
 /// Parameters with null in place of each opening among them; `None` if there is none. A replay is given the opening of another
@@ -198,6 +216,9 @@ impl<'k> SealedOpening<'k> {
 
     /// The bytes of the opening, or why they cannot be had. They are empty if they do not decrypt.
     pub fn open(&self, graph: &Graph, statement: &Statement) -> Result<Vec<u8>, Withheld> {
+        if self.names == [ERASED] {
+            return Err(Withheld::Erased);
+        }
         let keyring = MemberKeyring::of(graph)
             .and_then(|member| member.current().ok())
             .ok_or(Withheld::Locked)?;

@@ -82,7 +82,7 @@ impl Operator<'_, '_> {
         step: &str,
     ) -> Result<Recorded, QueryError> {
         let target = self.target(release.group)?;
-        let parts = change::parts(self.database, &target, &release.change)?;
+        let parts = change::parts(self.database, &target, release.script()?)?;
         let fields = [
             State::Promoting.field(),
             Way::InPlace.field(),
@@ -228,7 +228,9 @@ impl Operator<'_, '_> {
             &Settings::read(&self.database.records()?, target.group, None)?,
         )?;
         // A denial that came before the data has to outlast the data.
-        let parts = change::parts(self.database, target, &release.change);
+        let parts = release
+            .script()
+            .and_then(|it| change::parts(self.database, target, it));
         if parts.is_ok_and(|parts| !matches!(parts.last(), Some(Part::Settings(_)))) {
             self.undo_commits(release, target, &footprint)?;
             return self.apply_settings(release, target, false);

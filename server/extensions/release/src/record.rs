@@ -116,8 +116,8 @@ record! {
         "state" => state: State,
         /// The `source` of the commits that make the change. It is random, so that no other commit has it.
         "source" => source: Arc<str>,
-        /// The script of the change.
-        "change" => change: Arc<str>,
+        /// The script of the change, unless it quoted a value that was erased.
+        "change" => change: Option<Arc<str>>,
         /// The flag that follows the release.
         "flag" => flag: Option<Arc<str>>,
         "user" => user: Arc<str>,
@@ -163,6 +163,15 @@ impl Release {
         "rehearsedAt" => rehearsed_at: Version,
         "from" => from: Version,
         "to" => to: Version,
+    }
+
+    pub(crate) fn script(&self) -> Result<&str, QueryError> {
+        self.change.as_deref().ok_or_else(|| {
+            crate::refused(format!(
+                "the script of {} quoted a value that was erased, and is gone; remove the release, and start another one",
+                self.title()
+            ))
+        })
     }
 
     /// The names of the baseline and of the candidate.

@@ -55,7 +55,9 @@ impl Operator<'_, '_> {
         }
         let parts = change::parts(self.database, &target, script)?;
         match Release::latest(&self.database.records()?, group)? {
-            Some(open) if open.state == State::Starting && &*open.change == script => {
+            Some(open)
+                if open.state == State::Starting && open.change.as_deref() == Some(script) =>
+            {
                 drop(self.discard(&open, "remove an interrupted start")?)
             }
             Some(open) if open.state.is_open() => {
@@ -165,7 +167,7 @@ impl Operator<'_, '_> {
         ];
         let step = format!(
             "rehearse the change with SHA-256 {}",
-            hex::encode(Sha256::digest(&*release.change))
+            hex::encode(Sha256::digest(release.script()?))
         );
         let reason = format!("this graph is a fork for {}", release.title());
         self.record(release, &step, &fields, |records| {

@@ -21,6 +21,7 @@ use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, Version};
 use crate::log::commit::{CommitInfo, Committed};
+use crate::log::effect::root::SaltKey;
 use crate::log::effect::{Effect, encode_effect};
 use crate::log::sequencer::{Body, Proposal};
 use crate::store::encoding::DecodeError;
@@ -35,7 +36,7 @@ type Entry = (ElementId, u32, u32);
 
 /// It holds nothing of its graph, so that the thread which hashes it may outlast that.
 pub(super) struct Batch {
-    pub salt_key: [u8; 32],
+    pub salt_key: SaltKey,
     /// For the checksums of its files.
     pub algorithm: Algorithm,
     pub records: Vec<Entry>,
@@ -61,7 +62,7 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    pub fn new(salt_key: [u8; 32], algorithm: Algorithm) -> Self {
+    pub fn new(salt_key: SaltKey, algorithm: Algorithm) -> Self {
         Self {
             salt_key,
             algorithm,
@@ -86,7 +87,7 @@ impl Batch {
             bytes: empty_alike(&self.bytes),
             labels: empty_alike(&self.labels),
             index: empty_alike(&self.index),
-            ..Self::new(self.salt_key, algorithm)
+            ..Self::new(self.salt_key.clone(), algorithm)
         }
     }
 
@@ -194,6 +195,7 @@ impl Batch {
                     plan,
                     contents,
                 },
+                salt: (self.records.first()).map(|first| self.salt_key.commit_salt(first.0, None)),
                 effect_count,
                 effects_root,
             })

@@ -216,6 +216,7 @@ impl Replica {
             touched: plan.touched,
             counts: plan.counts,
             catalog,
+            second_leaf: None,
         };
         self.finish_commit(machine, batch, kind, header, outcome)?;
         self.store.flush()?;

@@ -158,7 +158,7 @@ impl Graph {
     pub fn bulk(self: &Arc<Self>) -> Result<BulkLoader, GraphError> {
         let leader = self.leader()?;
         Ok(BulkLoader {
-            batch: Batch::new(leader.key, Algorithm::for_graph(self)),
+            batch: Batch::new(leader.salt_key(), Algorithm::for_graph(self)),
             links: Vec::new(),
             view: View::latest(&leader),
             catalog: leader.replica.catalog.load_full(),

@@ -27,7 +27,7 @@ impl Batch {
             }
             Ok::<_, DecodeError>(hasher.root())
         };
-        let mut hasher = EffectHasher::new(&self.salt_key);
+        let mut hasher = EffectHasher::with_key(self.salt_key.clone());
         hasher.push_bytes(tokens)?;
         let (end, names) = (self.records.len(), hasher.count() as usize);
         let count = names + end;

@@ -37,6 +37,8 @@ pub struct CommitInfo {
     pub token: Option<[u8; 16]>,
     /// The time at which another system recorded the data, for loads of history.
     pub asserted_time: Option<SystemTime>,
+    /// Whether the commit is refused if it writes an element of the [suppression list](crate::redaction). It is not recorded.
+    pub refuses_erased: bool,
 }
 
 /// One step of a job.
@@ -258,6 +260,7 @@ mod tests {
             }),
             token: Some([3; 16]),
             asserted_time: None,
+            refuses_erased: false,
         };
         for (info, asserted) in [(full, true), (CommitInfo::default(), false)] {
             let header =

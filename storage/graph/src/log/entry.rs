@@ -1,7 +1,7 @@
 //! Entries: what a graph puts into its log.
 //!
 //! ```text
-//! entry   := format(1) kind(1) [leadership number] body
+//! entry   := format(1) kind(1) [leadership number] [salt(32)] body     the kind has bit 7 set if there is a salt
 //! genesis := identity                              the first entry: who the graph is
 //! commit  := header(length before) parts grants effects…
 //! mark    := time(zigzag)                          nothing but a time
@@ -17,6 +17,8 @@
 //! tier    := see the cold module                   files of the cold tier
 //! hold    := id case version description…          a legal hold
 //! release := id                                    the end of a hold
+//! redaction := header(length before) secret(32) record…     a commit that removes values; see that module
+//! openings := see the same module                   openings that are erased
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
@@ -31,6 +33,7 @@
 use super::incarnation::IncarnationEntry;
 use crate::error::ApplyError;
 use crate::ids::{SystemTime, Version};
+use crate::redaction::ErasedOpenings;
 use crate::schema::index_build::BuildStep;
 use crate::store::cold::TierChange;
 use crate::store::encoding::DecodeError;
@@ -55,7 +58,7 @@ pub const FORMAT: u8 = 2;
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
 /// 10: no new entry, but the store format of aliases.
-/// 11: no new entry, but the store format of separate duties.
+/// 11: redactions, commits that carry their salts, and the store format of separate duties.
 pub const LEVEL: u32 = 11;
 
 /// The level of [incarnation entries](super::incarnation).
@@ -85,6 +88,11 @@ const REQUIRED_FORMAT: u8 = 12;
 const TIER: u8 = 13;
 const HOLD: u8 = 14;
 const RELEASE: u8 = 15;
+pub(crate) const REDACTION: u8 = 16;
+const OPENINGS: u8 = 17;
+
+/// Set in the kind of a commit that carries its salt.
+const SALTED: u8 = 0x80;
 
 /// Which entry of which leadership one is, and by that which one it follows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -140,6 +148,8 @@ pub enum Entry<'a> {
         grants: Vec<Grant>,
         /// The effects, those of the parts excepted.
         effects: &'a [u8],
+        /// Its salt, if the graph has given up its salt key.
+        salt: Option<[u8; 32]>,
     },
     /// Nothing but a time.
     Mark(SystemTime),
@@ -162,7 +172,20 @@ pub enum Entry<'a> {
         periods: &'a [u8],
         /// What to take over; see the bulk module.
         plan: &'a [u8],
+        /// Its salt, if the graph has given up its salt key.
+        salt: Option<[u8; 32]>,
     },
+    /// A commit that removes values from earlier versions.
+    Redaction {
+        /// The canonical bytes of the header.
+        header: &'a [u8],
+        /// The new salts of timelines derive from it.
+        secret: [u8; 32],
+        /// The bytes of its record, those of the parts excepted.
+        record: &'a [u8],
+    },
+    /// Openings are erased.
+    Openings(ErasedOpenings),
     /// A step of building an index.
     Build(BuildStep),
     /// The beginning of a leadership.
@@ -212,6 +235,19 @@ impl<'a> Entry<'a> {
             Self::Tier(_) => TIER,
             Self::Hold(_) => HOLD,
             Self::Release(_) => RELEASE,
+            Self::Redaction { .. } => REDACTION,
+            Self::Openings(_) => OPENINGS,
+        }
+    }
+
+    /// The bytes of its header, if it is a commit of any kind.
+    #[must_use]
+    pub const fn header(&self) -> Option<&'a [u8]> {
+        match self {
+            Self::Commit { header, .. }
+            | Self::Ingest { header, .. }
+            | Self::Redaction { header, .. } => Some(header),
+            _ => None,
         }
     }
 
@@ -224,14 +260,20 @@ impl<'a> Entry<'a> {
             } => header.len() + effects.len() + 64,
             _ => 32,
         });
+        let salt = match self {
+            Self::Commit { salt, .. } | Self::Ingest { salt, .. } => *salt,
+            _ => None,
+        };
+        let kind = self.kind() | salt.map_or(0, |_| SALTED);
         match id {
-            None => out.extend([FORMAT_UNNAMED, self.kind()]),
+            None => out.extend([FORMAT_UNNAMED, kind]),
             Some(id) => {
-                out.extend([FORMAT, self.kind()]);
+                out.extend([FORMAT, kind]);
                 put_u64(id.leadership, &mut out);
                 put_u64(id.number, &mut out);
             }
         }
+        out.extend(salt.iter().flatten());
         match self {
             Self::Genesis(identity) => identity.encode(&mut out),
             Self::Commit {
@@ -239,6 +281,7 @@ impl<'a> Entry<'a> {
                 parts,
                 grants,
                 effects,
+                ..
             } => {
                 put_bytes(header, &mut out);
                 put_u64(u64::from(*parts), &mut out);
@@ -256,6 +299,7 @@ impl<'a> Entry<'a> {
                 grants,
                 periods,
                 plan,
+                ..
             } => {
                 put_bytes(header, &mut out);
                 put_grants(grants, &mut out);
@@ -264,6 +308,16 @@ impl<'a> Entry<'a> {
                 }
                 out.extend_from_slice(plan);
             }
+            Self::Redaction {
+                header,
+                secret,
+                record,
+            } => {
+                put_bytes(header, &mut out);
+                out.extend_from_slice(secret);
+                out.extend_from_slice(record);
+            }
+            Self::Openings(erased) => erased.encode(&mut out),
             Self::Build(step) => step.encode(&mut out),
             Self::Lead => {}
             Self::Incarnation(incarnation_entry) => incarnation_entry.encode(&mut out),
@@ -315,6 +369,10 @@ impl<'a> Entry<'a> {
                 number: reader.varint("number in a leadership")?,
             }),
         };
+        let (kind, salt) = match kind ^ SALTED {
+            kind @ (COMMIT | INGEST | TIMED_INGEST) => (kind, Some(reader.array("salt")?)),
+            _ => (kind, None),
+        };
         let entry = match kind {
             GENESIS => Self::Genesis(Identity::decode(&mut reader)?),
             COMMIT => Self::Commit {
@@ -322,7 +380,14 @@ impl<'a> Entry<'a> {
                 parts: reader.varint_u32("parts")?,
                 grants: read_grants(&mut reader)?,
                 effects: reader.rest(),
+                salt,
             },
+            REDACTION => Self::Redaction {
+                header: read_bytes(&mut reader, "header")?,
+                secret: reader.array("secret of a redaction")?,
+                record: reader.rest(),
+            },
+            OPENINGS => Self::Openings(ErasedOpenings::decode(&mut reader)?),
             MARK => Self::Mark(SystemTime(reader.signed("time")?)),
             PART => Self::Part {
                 number: reader.varint_u32("part")?,
@@ -336,6 +401,7 @@ impl<'a> Entry<'a> {
                     _ => read_bytes(&mut reader, "periods")?,
                 },
                 plan: reader.rest(),
+                salt,
             },
             BUILD => Self::Build(BuildStep::decode(&mut reader)?),
             LEAD => Self::Lead,
@@ -412,6 +478,7 @@ mod tests {
                 owner: vec![9],
             }],
             effects: &[5],
+            salt: None,
         };
         let bytes = [1, 2, 2, 7, 7, 2, 1, 1, 3, 1, 9, 5];
         assert_eq!(commit.encode(None), bytes);
@@ -423,6 +490,19 @@ mod tests {
         let bytes = [2, 2, 0xac, 0x02, 4, 2, 7, 7, 2, 1, 1, 3, 1, 9, 5];
         assert_eq!(commit.encode(Some(id)), bytes);
         assert_eq!(read(&bytes), bytes);
+        let salted = [&[1, 0x82][..], &[9; 32], &[1, 7, 0, 0, 5]].concat();
+        assert!(matches!(
+            Entry::decode(1, &salted),
+            Ok((
+                _,
+                Entry::Commit {
+                    salt: Some([9, ..]),
+                    effects: [5],
+                    ..
+                }
+            ))
+        ));
+        assert_eq!(read(&salted), salted);
         assert_eq!(Entry::Mark(SystemTime(-1)).encode(None), [1, 3, 1]);
         assert_eq!(Entry::Lead.encode(Some(id)), [2, 7, 0xac, 0x02, 4]);
         for (periods, bytes) in [
@@ -434,6 +514,7 @@ mod tests {
                 grants: Vec::new(),
                 periods,
                 plan: &[6],
+                salt: None,
             };
             assert_eq!(ingest.encode(None), bytes);
             assert_eq!(read(bytes), bytes);

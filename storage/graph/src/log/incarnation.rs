@@ -19,7 +19,7 @@ use crate::graph::{Genesis, Graph};
 use crate::ids::Version;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_u64};
-use crate::store::kv::{Family, OrderedStore};
+use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::rows::entry::log_index_key;
 use crate::store::rows::meta::{Identity, incarnation_entry_key};
 
@@ -168,6 +168,21 @@ pub(crate) fn each_stored(
     Ok(rows.status()?)
 }
 
+/// Has a batch overwrite the keys of all incarnation entries with zeros.
+pub(crate) fn destroy_keys(
+    store: &dyn OrderedStore,
+    batch: &mut WriteBatch,
+) -> Result<(), GraphError> {
+    each_stored(store, |_, key, value| {
+        batch.put(
+            Family::Meta,
+            key,
+            &[leaf_of(value), &[0; KEY_BYTES]].concat(),
+        );
+        Ok(())
+    })
+}
+
 pub(crate) fn load(store: &dyn OrderedStore) -> Result<Vec<IncarnationEntry>, GraphError> {
     let mut incarnation_entries = Vec::new();
     each_stored(store, |incarnation_entry, _, _| {
@@ -209,16 +224,15 @@ impl Wanted {
 }
 
 impl Replica {
-    /// The key of the salts of a commit.
-    pub(crate) fn salt_key_at(&self, version: Version) -> Result<[u8; KEY_BYTES], GraphError> {
+    /// The key of the salts of a commit, unless a redaction has destroyed the keys.
+    pub(crate) fn salt_key_at(&self, version: Version) -> Option<[u8; KEY_BYTES]> {
+        // The entries come first, because they lose their keys after the identity.
         let incarnation_entries = self.incarnation_entries.load();
+        let first_key = self.identity()?.salt_key.kept()?;
         let incarnation_entry = incarnation_entries
             .iter()
             .rfind(|incarnation_entry| incarnation_entry.first <= version);
-        let key = incarnation_entry
-            .map(|incarnation_entry| incarnation_entry.key)
-            .or_else(|| Some(self.identity()?.salt_key));
-        key.ok_or_else(|| GraphError::corrupt("identity", "it is missing"))
+        Some(incarnation_entry.map_or(first_key, |incarnation_entry| incarnation_entry.key))
     }
 
     /// The latest version after an entry of the log.
@@ -268,7 +282,8 @@ impl Graph {
                 .incarnation_entries()
                 .last()
                 .is_some_and(|incarnation_entry| incarnation_entry.incarnation.0 == identity.graph);
-            !has_own_key && (has_copies || identity.incarnation > 1)
+            let is_keyless = self.replica().redactions.keyless_from().is_some();
+            !(has_own_key || is_keyless) && (has_copies || identity.incarnation > 1)
         })
     }
 

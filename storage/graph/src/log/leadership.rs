@@ -15,6 +15,7 @@
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
+use arc_swap::ArcSwapOption;
 use parking_lot::{Mutex, RwLock};
 
 use super::effect::root::SaltKey;
@@ -28,7 +29,7 @@ use crate::graph::Graph;
 use crate::ids::{IndexId, Version};
 use crate::schema::catalog::Catalog;
 use crate::store::blocks::{Allocator, Space};
-use crate::store::rows::meta::{Identity, TokenKind};
+use crate::store::rows::meta::{FirstKey, Identity, TokenKind};
 use crate::transaction::new_tokens::OwnTokens;
 use crate::transaction::retry_queue::{IsOver, LOOK_EVERY};
 
@@ -40,9 +41,8 @@ pub(crate) struct Leader {
     pub replica: Arc<Replica>,
     /// Who the graph is.
     pub identity: Arc<Identity>,
-    pub salt_key: SaltKey,
-    /// The bytes of that key.
-    pub key: [u8; 32],
+    /// The key of the salts, until a redaction gives it up.
+    salt_key: ArcSwapOption<SaltKey>,
     pub log: Arc<dyn Replicate>,
     allocator: Mutex<Allocator>,
     names: Mutex<Names>,
@@ -85,6 +85,22 @@ impl Leader {
     /// Whether nothing has ended it.
     pub fn is_leading(&self) -> bool {
         self.end.get().is_none()
+    }
+
+    /// The key for the salts of a commit. Once the graph has none, each commit gets a random one and carries its salt.
+    pub fn salt_key(&self) -> SaltKey {
+        let key = self.salt_key.load();
+        key.as_deref()
+            .map_or_else(|| SaltKey::new(&rand::random()), SaltKey::clone)
+    }
+
+    /// Whether commits carry their salts. The answer changes only while the order is locked.
+    pub fn is_keyless(&self) -> bool {
+        self.salt_key.load().is_none()
+    }
+
+    pub fn give_up_key(&self) {
+        self.salt_key.store(None);
     }
 
     /// Ends it; the first reason counts. Nothing is proposed afterwards, since that takes the order too.
@@ -296,7 +312,8 @@ impl Graph {
             *self.wanted.lock() = None;
         }
         let identity = replica.identity().unwrap_or(identity);
-        let key = replica.salt_key_at(replica.latest().next())?;
+        let key = replica.salt_key_at(replica.latest().next());
+        let key = key.filter(|_| replica.redactions.keyless_from().is_none());
         replica.clean_ingest_directory(true)?;
         let closed = log.closed()?;
         let allocator = Allocator::new(&replica.blocks.read());
@@ -305,8 +322,7 @@ impl Graph {
         let leader = Leader {
             number: first.leadership,
             replica,
-            salt_key: SaltKey::new(&key),
-            key,
+            salt_key: ArcSwapOption::from_pointee(key.map(|key| SaltKey::new(&key))),
             identity,
             log,
             allocator: Mutex::new(allocator),
@@ -328,7 +344,7 @@ impl Graph {
             graph: genesis.graph,
             incarnation: 1,
             created: self.options.clock.now(),
-            salt_key: genesis.salt_key,
+            salt_key: FirstKey::Kept(genesis.salt_key),
             segment_rows_min: genesis.segment_rows_min,
         };
         let entry = Entry::Genesis(identity.clone()).encode(None);

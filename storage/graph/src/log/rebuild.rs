@@ -1,7 +1,7 @@
 //! Building a graph anew from the commits of a copy that is not trusted.
 //!
 //! Nothing is taken over but effects that have the root of their header, and headers that have the root of a tree head
-//! from elsewhere. All other rows, current and closed, come of applying them. So the new graph answers as the ledger
+//! from elsewhere. A marker counts only if a redaction under that tree head names it. All other rows, current and closed, come of applying them. So the new graph answers as the ledger
 //! says it must, whatever was done to the copy.
 
 use std::collections::{BTreeMap, HashSet};
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use retrograph_ledger::{Builder, Hash, leaf_hash};
 
 use super::commit::CommitHeader;
-use super::effect::{Effect, EffectHasher, encode_effect};
+use super::effect::{Effect, encode_effect};
 use super::entry::{Entry, Grant};
 use super::replica::Replica;
 use crate::error::GraphError;
@@ -50,7 +50,20 @@ impl Graph {
             granted: HashSet::new(),
         };
         building.apply(&Entry::Genesis((*identity).clone()))?;
-        let mut steps = BTreeMap::new();
+        let (mut steps, mut redactions) = (BTreeMap::new(), BTreeMap::new());
+        for redaction in copy.redactions.all() {
+            let leaf = copy
+                .commit_leaf(redaction.version)?
+                .map_or(size, |it| it.0 + 1);
+            if leaf >= size && !redaction.replacements.is_empty() {
+                let detail = format!(
+                    "version {} has erased values after this tree head; check against a newer one",
+                    redaction.version
+                );
+                return Err(GraphError::corrupt("ledger", detail));
+            }
+            redactions.insert(leaf, leaf_hash(&redaction.leaf()));
+        }
         copy.leaf_rows(0..size, &mut |leaf, row| {
             if let LeafRow::Entry(entry) = row
                 && let Ok((_, Entry::Build(step))) = Entry::decode(0, entry)
@@ -68,6 +81,8 @@ impl Graph {
             let hash = if let Some((_, header)) = next.take_if(|(at, _)| *at == leaf) {
                 next = commit_after(building.commit(&copy, &header)?)?;
                 leaf_hash(&header)
+            } else if let Some(hash) = redactions.remove(&leaf) {
+                hash
             } else if let Some((step, hash)) = steps.remove(&leaf) {
                 building.apply(&Entry::Build(step))?;
                 hash
@@ -108,26 +123,37 @@ impl Building {
     /// Applies the commit with a header, if the copy has its effects. Gives its version.
     fn commit(&mut self, copy: &Replica, header: &[u8]) -> Result<Version> {
         let said = CommitHeader::decode(header)?;
-        let mut hasher = EffectHasher::new(&copy.salt_key_at(said.version)?);
-        let (mut effects, mut grants) = (Vec::new(), Vec::new());
-        for effect in copy.effects(said.version)? {
-            let start = effects.len();
-            encode_effect(&effect, &mut effects)?;
-            hasher.push_bytes(&effects[start..])?;
-            grants.extend(self.grant(&effect));
+        let (stored, mut effects, mut grants) =
+            (copy.effects(said.version)?, Vec::new(), Vec::new());
+        for effect in &stored {
+            encode_effect(effect, &mut effects)?;
+            grants.extend(self.grant(effect));
         }
-        if hasher.root() != said.effects_root {
+        if copy.root_of(said.version, &stored)? != said.effects_root {
             let what = format!("commit {}", said.version);
             return Err(GraphError::corrupt(
                 what,
                 "its rows are not those of its header",
             ));
         }
-        self.apply(&Entry::Commit {
-            header,
-            parts: 0,
-            grants,
-            effects: &effects,
+        let redaction = copy
+            .redactions
+            .at(said.version)
+            .filter(|_| stored.is_empty());
+        let record = redaction.map(|redaction| redaction.encode());
+        self.apply(&match &record {
+            Some(record) => Entry::Redaction {
+                header,
+                secret: [0; 32],
+                record,
+            },
+            None => Entry::Commit {
+                header,
+                parts: 0,
+                grants,
+                effects: &effects,
+                salt: None,
+            },
         })?;
         Ok(said.version)
     }

@@ -28,6 +28,7 @@ use crate::page_cache::{Everything, PageCache, ValuesOf};
 use crate::personal::lookup::Lookups;
 use crate::read::Summaries;
 use crate::read::statistics::sample::SampledDegrees;
+use crate::redaction::{ColdFilter, Redactions};
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::store::blocks::Blocks;
 use crate::store::cold::Cold;
@@ -71,6 +72,9 @@ pub(crate) struct Replica {
     pub horizon: AtomicU64,
     pub holds: ArcSwap<Holds>,
     pub lookups: Lookups,
+    pub redactions: Arc<Redactions>,
+    /// Held while the store is scrubbed.
+    pub scrubbing: Mutex<()>,
     /// The format of the store; 0 before its first entry.
     format: AtomicU32,
     pub moments: Moments,
@@ -100,7 +104,14 @@ impl Replica {
         let stated = StatedTimes::load(store.as_ref(), &blocks)?;
         let applied = machine.applied();
         let writing = Arc::new(AtomicU64::new(applied.version.0));
-        let cold = Cold::load(store.as_ref(), options)?;
+        let redactions = Arc::<Redactions>::default();
+        redactions.load(store.as_ref())?;
+        let filter = ColdFilter {
+            redactions: Arc::clone(&redactions),
+            catalog: Arc::clone(&catalog),
+            store: Arc::clone(&store),
+        };
+        let cold = Cold::load(filter, options)?;
         let page_cache = PageCache::new(
             options.page_cache.clone(),
             Arc::clone(&store),
@@ -128,6 +139,8 @@ impl Replica {
             horizon: AtomicU64::new(read_horizon(store.as_ref())?.0),
             holds: ArcSwap::from_pointee(Holds::load(store.as_ref())?),
             lookups: Lookups::default(),
+            redactions,
+            scrubbing: Mutex::default(),
             format: AtomicU32::new(format),
             unindexed: Mutex::default(),
             moments: Moments::default(),

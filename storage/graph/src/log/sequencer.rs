@@ -34,8 +34,8 @@ const AHEAD_MICROSECONDS_MAX: i64 = 500_000;
 /// transactions that would have to be certified against them are refused.
 pub(crate) const RECENT_BYTES_MAX: usize = 128 << 20;
 
-/// The room that an entry has for what is not counted: formats, lengths, numbers.
-pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 64;
+/// The room that an entry has for what is not counted: formats, lengths, numbers, a salt.
+pub(crate) const ENTRY_OVERHEAD_BYTES: usize = 96;
 
 /// The most effects in a part.
 const PART_BYTES_MAX: usize = ENTRY_BYTES_MAX - ENTRY_OVERHEAD_BYTES;
@@ -53,6 +53,8 @@ pub(crate) struct Order {
     recent_bytes: usize,
     /// The versions of recent commits that have been forgotten.
     forgotten_to: Version,
+    /// The version of the last redaction that removes values. A transaction with an earlier view could write a removed value again.
+    last_redaction: Version,
     /// The view of each transaction, ascending.
     views: VecDeque<Version>,
     /// The versions of the tokens of commits on their way.
@@ -70,6 +72,8 @@ pub(crate) struct Proposal {
     pub footprint: Arc<ReadRanges>,
     pub keys: Arc<WriteKeys>,
     pub body: Body,
+    /// The salt of its hashes, if it has any.
+    pub salt: Option<[u8; 32]>,
     pub effect_count: u64,
     pub effects_root: Hash,
 }
@@ -84,13 +88,18 @@ pub(crate) enum Body {
         /// What the files hold, if other members need them.
         contents: Vec<u8>,
     },
+    Redaction {
+        secret: [u8; 32],
+        record: Vec<u8>,
+        removes_values: bool,
+    },
 }
 
 impl Body {
     /// About how many bytes its entries take.
     fn len(&self) -> usize {
         let bytes = match self {
-            Self::Effects(effects) => effects.len(),
+            Self::Effects(bytes) | Self::Redaction { record: bytes, .. } => bytes.len(),
             Self::Ingest {
                 periods,
                 plan,
@@ -308,6 +317,7 @@ impl Order {
             recent_bytes: 0,
             // What was written before this leadership is not known by keys.
             forgotten_to: applied.version,
+            last_redaction: Version(0),
             views: VecDeque::new(),
             outcomes: HashMap::new(),
         }
@@ -365,6 +375,13 @@ impl Order {
                 view: proposal.view,
             });
         }
+        // A bulk batch only creates elements.
+        if proposal.view < self.last_redaction && !matches!(proposal.body, Body::Ingest { .. }) {
+            return Err(CommitError::Conflict {
+                version: self.last_redaction,
+                what: "the values that an erasure has removed".to_owned(),
+            });
+        }
         for recent in self.after(proposal.view).rev() {
             if proposal.ahead.binary_search(&recent.version).is_ok() {
                 continue;
@@ -390,7 +407,9 @@ impl Order {
         if let Some(committed) = self.outcome(&leader.replica, proposal.info.token.as_ref())? {
             return Ok(Sequenced::Before(committed));
         }
-        if let Some(reason) = graph.options.freeze.as_ref().and_then(|freeze| freeze()) {
+        let is_redaction = matches!(proposal.body, Body::Redaction { .. });
+        let freeze = graph.options.freeze.as_ref().filter(|_| !is_redaction);
+        if let Some(reason) = freeze.and_then(|freeze| freeze()) {
             return Err(CommitError::Refused { reason });
         }
         self.certify(&proposal)?;
@@ -417,7 +436,7 @@ impl Order {
         let grants = leader.take_ungranted();
         let (header_bytes, grant_bytes) = (header.len(), grants.iter().map(Grant::bytes_max).sum());
         let plan_bytes = match &proposal.body {
-            Body::Effects(_) => 0,
+            Body::Effects(_) | Body::Redaction { .. } => 0,
             Body::Ingest { periods, plan, .. } => periods.len() + plan.len(),
         };
         let taken = [ENTRY_OVERHEAD_BYTES, header_bytes, grant_bytes, plan_bytes];
@@ -426,6 +445,7 @@ impl Order {
             let limit = ENTRY_BYTES_MAX;
             return Err(GraphError::TransactionTooLarge { limit }.into());
         };
+        let salt = proposal.salt.filter(|_| leader.is_keyless());
         let pending = match &proposal.body {
             Body::Effects(effects) => {
                 let (parts, effects) = self.propose_parts(&leader, effects, left)?;
@@ -434,6 +454,7 @@ impl Order {
                     parts,
                     grants,
                     effects,
+                    salt,
                 };
                 self.propose(&leader, &entry, Some(room))?
             }
@@ -448,8 +469,27 @@ impl Order {
                     grants,
                     periods,
                     plan,
+                    salt,
                 };
                 self.propose(&leader, &entry, Some(room))?
+            }
+            Body::Redaction {
+                secret,
+                record,
+                removes_values,
+            } => {
+                let entry = Entry::Redaction {
+                    header: &header,
+                    secret: *secret,
+                    record: self.propose_parts(&leader, record, left)?.1,
+                };
+                leader.put_back(grants);
+                let pending = self.propose(&leader, &entry, Some(room))?;
+                if *removes_values {
+                    self.last_redaction = version;
+                    leader.give_up_key();
+                }
+                pending
             }
         };
         let committed = Committed { version, time };

@@ -240,7 +240,7 @@ impl Shared {
         if directory.covers(at, version) || version > recorded || version < boundary() {
             return Ok(());
         }
-        let began = Instant::now();
+        let (began, redactions) = (Instant::now(), *self.redactions.read());
         let rest = |times: u32| {
             let end = Instant::now() + began.elapsed() * times;
             self.requests.lock().rest(what, When::Interval, end);
@@ -252,7 +252,8 @@ impl Shared {
         if version < from {
             return Ok(());
         }
-        let made_way = directory.install_past(at, Dated::new(from, to, true, page));
+        let made_way =
+            self.install_past(directory, at, Dated::new(from, to, true, page), redactions);
         if made_way && self.options.background {
             // The history is too long for the pages that there may be: reads of all of it would have the thread
             // build without end, at the cost of those reads.
@@ -271,7 +272,7 @@ impl Shared {
     ) {
         // What is in no delta yet when this is read may change the page afterwards.
         let recorded = self.recorded();
-        let tick = self.options.memory.tick();
+        let (tick, redactions) = (self.options.memory.tick(), *self.redactions.read());
         let Some(found) = directory.find(at, version, false, tick) else {
             return;
         };
@@ -285,7 +286,20 @@ impl Shared {
         let edges = [found.from.0, to, of_base.start, of_base.end];
         let calm = calm(delta.versions().chain(edges), version.0);
         let moment = Dated::new(Version(calm.start), Version(calm.end), false, page);
-        directory.install_past(at, moment);
+        self.install_past(directory, at, moment, redactions);
+    }
+
+    /// Installs a page of the past that was begun after so many redactions, unless there has been another one. Returns whether a
+    /// page had to make way.
+    fn install_past<P: Page>(
+        &self,
+        directory: &Directory<P>,
+        at: u64,
+        page: Dated<P>,
+        redactions: u64,
+    ) -> bool {
+        let now = self.redactions.read();
+        *now == redactions && directory.install_past(at, page)
     }
 
     fn build_adjacency(

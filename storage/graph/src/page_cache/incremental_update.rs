@@ -16,6 +16,7 @@ use super::{Shared, ValuesOf, VectorsOf, What, When};
 use crate::ids::{Direction, ElementId, IndexId, KeyId, LabelId, NodeId, Version};
 use crate::log::apply::{ApplyObserver, Change};
 use crate::read::place;
+use crate::redaction::marker::is_marker;
 use crate::schema::index::{RuleDefinition, Target};
 use crate::store::blocks::{BLOCK_IDS, Space};
 use crate::store::encoding::record::{ElementState, RecordRef};
@@ -69,13 +70,18 @@ type Relabelled = SmallVec<(LabelId, (NodeId, bool)), 4>;
 /// The keys of the values that a record has for a property at any time, each once. What cannot be read here could not have been
 /// written a moment ago.
 fn indexed_values(record: &RecordRef<'_>, key: KeyId) -> SmallVec<Key, 1> {
-    let of = |value: &Value| Key::from_vec(key_of(value));
+    let of = |value: &Value| (!is_marker(value)).then(|| Key::from_vec(key_of(value)));
     if !matches!(record.property_bytes(TIMELINE_KEY), Ok(Some(_))) {
-        return record.property(key).iter().flatten().map(of).collect();
+        return record
+            .property(key)
+            .iter()
+            .flatten()
+            .filter_map(of)
+            .collect();
     }
     let state = record.state();
     let states = state.iter().flat_map(ElementState::at_any_time);
-    let mut keys = SmallVec::from_iter(states.filter_map(|it| it.property(key).map(of)));
+    let mut keys = SmallVec::from_iter(states.filter_map(|it| it.property(key).and_then(of)));
     keys.sort_unstable();
     keys.dedup();
     keys

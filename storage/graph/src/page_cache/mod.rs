@@ -57,7 +57,7 @@ use arc_swap::ArcSwap;
 use count::Counts;
 use directory::{Dated, Directory, Found, HITS_PER_LOOK, Page, Pages};
 pub use memory::ImageMemory;
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, RwLock};
 pub(crate) use requests::Everything;
 use requests::{Requests, Source};
 use spill::SpillFile;
@@ -281,6 +281,8 @@ pub(crate) struct Shared {
     counts: Counts,
     unlabelled: unlabelled::Unlabelled,
     spill: Mutex<Option<Arc<SpillFile>>>,
+    /// Counts the redactions. It is shared while a page of the past is installed.
+    redactions: RwLock<u64>,
     /// How many pages were built.
     built: AtomicU64,
     evicted: AtomicU64,
@@ -319,6 +321,7 @@ impl PageCache {
             counts: Counts::default(),
             unlabelled: unlabelled::Unlabelled::since(applied),
             spill: Mutex::default(),
+            redactions: RwLock::default(),
             built: AtomicU64::new(0),
             evicted: AtomicU64::new(0),
             requests: Mutex::default(),
@@ -713,6 +716,14 @@ impl PageCache {
     /// Forgets all pages.
     pub fn clear(&self) {
         self.shared.clear();
+    }
+
+    /// Forgets all pages after a redaction, also those that are being built, and the file with spilled ones.
+    pub fn forget_values(&self) {
+        let mut redactions = self.shared.redactions.write();
+        *redactions += 1;
+        self.shared.clear();
+        *self.shared.spill.lock() = None;
     }
 
     /// Builds what has been asked for, in the calling thread.

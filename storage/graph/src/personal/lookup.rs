@@ -93,6 +93,11 @@ impl Lookups {
         let hash = self.hasher.hash_one(key_of(value));
         Token { rule, hash }
     }
+
+    /// Forgets all values.
+    pub fn clear(&self) {
+        self.all.write().clear();
+    }
 }
 
 /// Reads the values of one personal property into a lookup.

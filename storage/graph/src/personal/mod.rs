@@ -65,7 +65,7 @@ impl Sealed {
     /// Whether it stands for no value, and only keeps the id of the key.
     #[must_use]
     pub const fn is_tombstone(&self) -> bool {
-        self.ciphertext.is_empty()
+        self.ciphertext.is_empty() && !self.is_marker()
     }
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn sealed_in(state: &ElementState) -> Vec<(KeyId, Arc<Sealed>)> {
         let sealed = shown(state.properties())
             .iter()
             .filter_map(|(key, value)| match value {
-                Value::Sealed(sealed) => Some((*key, Arc::clone(sealed))),
+                Value::Sealed(sealed) if !sealed.is_marker() => Some((*key, Arc::clone(sealed))),
                 _ => None,
             });
         Vec::from_iter(sealed)
@@ -135,7 +135,10 @@ impl Cipher<'_> {
         let Value::Sealed(sealed) = &value else {
             return Ok(value);
         };
-        if sealed.is_tombstone() {
+        if sealed.is_marker() {
+            self.trace.inspect(|trace| trace.note_erased());
+        }
+        if sealed.ciphertext.is_empty() {
             return Ok(Value::Null);
         }
         let plain = self

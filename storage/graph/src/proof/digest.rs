@@ -10,6 +10,7 @@ use sha2::{Digest as _, Sha256};
 use crate::error::GraphError;
 use crate::graph::Graph;
 use crate::ids::{ElementId, Version};
+use crate::log::replica::Replica;
 use crate::store::rows::element_key;
 
 /// Where a stretch of elements ends.
@@ -32,6 +33,8 @@ pub struct Stretch {
     pub next: Option<ElementId>,
     /// Over their ids and records.
     pub digest: [u8; 32],
+    /// The version of the last redaction. Digests can be compared only if this is the same.
+    pub redacted_at: Version,
 }
 
 impl Graph {
@@ -50,10 +53,27 @@ impl Graph {
         if version > latest {
             return Err(GraphError::FutureVersion { version, latest });
         }
+        loop {
+            let redacted_at = replica.redactions.last();
+            let stretch = replica.stretch(version, first, end, redacted_at)?;
+            if replica.settled_last_redaction() == redacted_at {
+                return Ok(stretch);
+            }
+        }
+    }
+}
+
+impl Replica {
+    fn stretch(
+        &self,
+        version: Version,
+        first: ElementId,
+        end: StretchEnd,
+        redacted_at: Version,
+    ) -> Result<Stretch, GraphError> {
         let mut hasher = Sha256::new();
         let (mut count, mut next) = (0, None);
-        replica
-            .stored(version)
+        self.stored(version)
             .scan_elements(first, &mut |element, record| {
                 let is_over = match end {
                     StretchEnd::Count(most) => count == most,
@@ -74,6 +94,7 @@ impl Graph {
             count,
             next,
             digest: hasher.finalize().into(),
+            redacted_at,
         })
     }
 }

@@ -7,9 +7,10 @@ use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader};
 
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, Version};
-use crate::log::effect::root::{LEAVES_TOGETHER, Leaves, SaltKey};
-use crate::log::effect::{Effect, encode_effect};
+use crate::log::effect::Effect;
+use crate::log::effect::root::LEAVES_TOGETHER;
 use crate::log::replica::Replica;
+use crate::redaction::marker::is_marker;
 use crate::store::encoding::canonical::canonical;
 use crate::store::rows::meta::TokenKind;
 
@@ -62,14 +63,14 @@ impl crate::graph::Graph {
                 state: Some(state),
                 ..
             } if *of == element => {
-                let found = state.property(key);
+                let found = state.property(key).filter(|found| !is_marker(found));
                 found
                     .inspect(|found| canonical(found, &mut value))
                     .is_some()
             }
             _ => false,
         })?;
-        let Some((write, leaves)) = written else {
+        let Some(write) = written else {
             return Ok(None);
         };
         let catalog = replica.catalog.load_full();
@@ -80,37 +81,31 @@ impl crate::graph::Graph {
                 matches!(effect, Effect::Token { kind: TokenKind::Key, id, .. } if *id == key.0)
             })?,
         };
-        Ok(leaves.salt(element, key).map(|salt| ProvenProperty {
+        Ok(Some(ProvenProperty {
             write,
-            name: name.map(|(name, _)| name),
+            name,
             key,
-            salt,
+            salt: replica.salts(version)?.of(element, key)?,
             value,
         }))
     }
 }
 
 impl Replica {
-    /// The effect of a commit that is wanted, with what has hashed them all.
+    /// The effect of a commit that is wanted.
     fn prove_effect(
         &self,
         version: Version,
         mut is_wanted: impl FnMut(&Effect) -> bool,
-    ) -> Result<Option<(ProvenEffect, Leaves)>, GraphError> {
+    ) -> Result<Option<ProvenEffect>, GraphError> {
         let Some((leaf, header)) = self.commit_leaf(version)? else {
             return Ok(None);
         };
-        let mut leaves = Leaves::new(SaltKey::new(&self.salt_key_at(version)?));
+        let salts = self.salts(version)?;
         let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
-        let mut bytes = Vec::new();
         for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {
-            leaves.clear();
-            for effect in effects {
-                bytes.clear();
-                encode_effect(effect, &mut bytes)?;
-                leaves.push(&bytes)?;
-            }
-            for (at, hash) in leaves.hashes().into_iter().enumerate() {
+            let (leaves, hashes) = salts.leaves(effects)?;
+            for (at, hash) in hashes.into_iter().enumerate() {
                 if is_wanted(&effects[at]) {
                     wanted = Some((tree.size(), leaves.data(at).to_vec()));
                 }
@@ -128,6 +123,6 @@ impl Replica {
             effect,
             path: path.map_err(|error| GraphError::corrupt("tree of effects", error))?,
         };
-        Ok(Some((proven, leaves)))
+        Ok(Some(proven))
     }
 }

@@ -19,7 +19,7 @@ type Result<T> = std::result::Result<T, GraphError>;
 
 impl Graph {
     /// The data of some leaves of the ledger; `None` if one of them is not kept. Leaf 0 of a fork or a restored graph is
-    /// given as empty, because it holds the salt key of another graph.
+    /// given as empty, because it holds the salt key of another graph. So is that of a graph which has had a value redacted.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -59,7 +59,8 @@ impl Graph {
             let first = found[0].as_deref().map(|entry| Entry::decode(0, entry));
             let is_own =
                 matches!(first, Some(Ok((_, Entry::Genesis(of)))) if of.graph == identity.graph);
-            if !is_own && identity.incarnation > 1 {
+            if (!is_own && identity.incarnation > 1) || replica.redactions.keyless_from().is_some()
+            {
                 found[0] = Some(Vec::new());
             }
         }

@@ -8,9 +8,9 @@ use retrograph_ledger::Hash;
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::log::entry::{ENTRY_BYTES_MAX, Entry, Stated};
-use crate::store::encoding::varint::Reader;
+use crate::store::encoding::varint::{Reader, put_u64};
 use crate::store::rows::entry::{read_statement_key, statement_key};
-use crate::store::rows::read_bytes;
+use crate::store::rows::{put_bytes, read_bytes};
 
 /// The most bytes that statements may have which are made together.
 pub const STATED_BYTES_MAX: usize = ENTRY_BYTES_MAX / 2;
@@ -116,6 +116,15 @@ impl Graph {
         }
         Ok(rows.status().map_err(GraphError::from)?)
     }
+}
+
+/// The row of a statement.
+pub(crate) fn statement_row(leaf: u64, public: &[u8], private: &[u8]) -> Vec<u8> {
+    let mut row = Vec::with_capacity(public.len() + private.len() + 16);
+    put_u64(leaf, &mut row);
+    put_bytes(public, &mut row);
+    row.extend_from_slice(private);
+    row
 }
 
 /// The leaf and the parts of the row of a statement.

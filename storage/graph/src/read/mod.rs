@@ -48,6 +48,7 @@ use crate::ids::{
 };
 use crate::log::replica::Replica;
 use crate::page_cache::PageCache;
+use crate::redaction::Redactions;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Space};
@@ -82,6 +83,8 @@ pub(crate) struct RawRead {
     is_dated: bool,
     /// Whether values may be [sealed](crate::personal).
     pub(crate) has_personal: bool,
+    /// The version of the last redaction when the view was made.
+    pub(crate) redacted_at: Version,
 }
 
 impl RawRead {
@@ -94,6 +97,7 @@ impl RawRead {
         let moment = Moment::now(&replica, own.as_ref(), &*graph.options.clock);
         Self {
             has_personal: replica.catalog.load().has_personal(),
+            redacted_at: replica.redactions.last(),
             graph,
             replica,
             version,
@@ -114,6 +118,16 @@ impl RawRead {
             Some(_) => read.valid_at(read.time()?),
             None => Ok(read),
         }
+    }
+
+    /// Whether a row may have a sealed value or a marker. A redaction can write markers while the view is read.
+    #[inline]
+    pub(crate) fn has_concealed(&self) -> bool {
+        self.has_personal || self.replica.redactions.has_markers()
+    }
+
+    pub(crate) fn redactions(&self) -> &Redactions {
+        &self.replica.redactions
     }
 
     /// The graph.

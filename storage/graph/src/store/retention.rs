@@ -12,7 +12,7 @@ use super::history::{self, History};
 use super::holds::Hold;
 use super::kv::{Family, OrderedStore, RowCursor, WriteBatch};
 use super::rows::closed::{segment_offset, trailing_version, version_in};
-use super::rows::entry::deletions_prefix;
+use super::rows::entry::ranges_before;
 use super::rows::meta::{HORIZON_KEY, MOVED_KEY, SWEPT_KEY, integer_value, read_integer};
 use super::rows::{Key, VERSION_BYTES, prefix_end, read_element_key, version_bytes};
 use crate::error::{CommitError, GraphError};
@@ -93,7 +93,7 @@ impl Replica {
         Version(self.horizon.load(Ordering::Acquire))
     }
 
-    fn sweep(&self, go_on: &dyn Fn() -> bool) -> Result<u64, GraphError> {
+    pub fn sweep(&self, go_on: &dyn Fn() -> bool) -> Result<u64, GraphError> {
         let _alone = self.cold.sweeping.lock();
         let (horizon, tiers) = (self.horizon(), self.cold.tiers());
         let store = self.store.as_ref();
@@ -118,8 +118,9 @@ impl Replica {
             removed += piece.rows;
             piece.elements.write(store, &mut piece.batch)?;
             if is_done {
-                let [first, end] = [Version(0), horizon.next()].map(deletions_prefix);
-                piece.batch.delete_range(Family::Entry, &first, &end);
+                for [first, end] in ranges_before(horizon.next()) {
+                    piece.batch.delete_range(Family::Entry, &first, &end);
+                }
                 piece
                     .batch
                     .put(Family::Meta, &SWEPT_KEY, &integer_value(horizon.0));

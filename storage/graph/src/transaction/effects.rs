@@ -131,12 +131,15 @@ impl Transaction {
     fn proposal(&self, info: CommitInfo) -> std::result::Result<Option<Proposal>, CommitError> {
         self.check_statement()?;
         self.check_texts()?;
+        if info.refuses_erased {
+            self.check_not_suppressed()?;
+        }
         let (effects, keys) = self.effects()?;
         if effects.is_empty() && info.job.is_none() {
             return Ok(None);
         }
         let leader = self.state.leader.clone().ok_or(CommitError::NotLeading)?;
-        let mut hasher = EffectHasher::with_key(leader.salt_key.clone());
+        let mut hasher = EffectHasher::with_key(leader.salt_key());
         hasher.push_bytes(&effects).map_err(GraphError::from)?;
         let footprint = ReadRanges::new(std::mem::take(&mut *self.state.footprint.lock()));
         if leader.last_version() > self.state.view {
@@ -151,9 +154,35 @@ impl Transaction {
             footprint: Arc::new(footprint),
             keys: Arc::new(keys),
             body: Body::Effects(effects),
+            salt: hasher.commit_salt(),
             effect_count: hasher.count(),
             effects_root: hasher.root(),
         }))
+    }
+
+    /// Refuses to write an erased element, to create a node with its identifier, and to write a relationship of such a node.
+    fn check_not_suppressed(&self) -> Result<()> {
+        let graph = &self.state.graph;
+        if graph.last_redaction().0 == 0 {
+            return Ok(());
+        }
+        let overlay = self.state.overlay.read();
+        let changed = overlay
+            .elements()
+            .filter(|(_, written)| written.is_changed());
+        for (element, state) in changed.filter_map(|(element, it)| Some((element, it.latest()?))) {
+            let is_suppressed = match element {
+                ElementId::Node(_) => graph.suppresses(state.labels(), state.properties()),
+                ElementId::Relationship(_) => ends_of(state)
+                    .into_iter()
+                    .flat_map(|(_, start, end)| [start, end])
+                    .any(|end| graph.is_erased(end.into())),
+            };
+            if is_suppressed || graph.is_erased(element) {
+                return Err(GraphError::Suppressed);
+            }
+        }
+        Ok(())
     }
 
     /// Whether all members can apply a deletion that says where it comes from. If not, it has what its commit says.

@@ -10,15 +10,17 @@ use super::existing::GoOn;
 use super::rules::{named, property_name};
 use super::{OwnWrites, Result, SchemaChange, Transaction};
 use crate::error::GraphError;
-use crate::ids::{ElementId, KeyId};
+use crate::ids::{ElementId, KeyId, Version};
 use crate::personal::lookup::Token;
 use crate::personal::{Cipher, SubjectTrace, sealed_in};
 use crate::read::place;
+use crate::redaction::marker::marker;
 use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::schema::index::{RuleDefinition, RuleKind};
 use crate::store::encoding::record::{ElementState, set_property};
 use crate::store::rows::meta::CUSTODY_FORMAT;
 use crate::value::{Sealed, Value};
+use crate::{Period, Sequence};
 
 /// Whether a rule keeps or tests values, which it cannot do with sealed ones.
 pub(crate) const fn reads_values(rule: &RuleDefinition) -> bool {
@@ -77,6 +79,45 @@ impl Transaction {
         Ok(sealed.map(|(key, _)| key).collect())
     }
 
+    /// Seals the values that an element has in plain although they are declared personal, at all valid times. Returns whether it
+    /// has had any. Earlier versions keep their plain values.
+    ///
+    /// # Errors
+    /// The store or the keyring cannot be read.
+    pub fn seal_existing(&self, element: ElementId) -> Result<bool> {
+        let (Some(latest), read) = (self.latest(element)?, self.raw_read()) else {
+            return Ok(false);
+        };
+        let catalog = self.state.replica.catalog.load();
+        let mut rules = catalog.rules_of(latest.state());
+        rules.retain(|rule| rule.kind == RuleKind::Personal);
+        let plain_in = |properties: &[(KeyId, Value)]| {
+            let plain = properties
+                .iter()
+                .filter(|(_, it)| !matches!(it, Value::Sealed(_)));
+            Vec::from_iter(
+                plain
+                    .filter(|(key, _)| rules.iter().any(|it| it.keys[0] == *key))
+                    .cloned(),
+            )
+        };
+        if !(latest.state().has_timeline() || read.has_times_since(element, Version(0))?) {
+            let plain = plain_in(latest.state().properties());
+            if !plain.is_empty() {
+                self.set_properties(Sequence::default(), element, &plain)?;
+            }
+            return Ok(!plain.is_empty());
+        }
+        let holdings = read.holdings(element, Period::ALWAYS)?;
+        let has_plain = holdings
+            .iter()
+            .any(|it| !plain_in(&it.properties).is_empty());
+        if has_plain {
+            self.hold(Sequence::default(), element, &holdings)?;
+        }
+        Ok(has_plain)
+    }
+
     /// Runs a write whose `change` is followed by sealing. That also seals values from before their declaration.
     pub(super) fn sealing(
         &self,
@@ -124,6 +165,8 @@ impl Transaction {
         element: ElementId,
         states: impl IntoIterator<Item = &'s mut ElementState>,
     ) -> Result<()> {
+        let mut states = Vec::from_iter(states);
+        self.restore_markers(element, &mut states);
         if !self.state.has_personal {
             return Ok(());
         }
@@ -136,6 +179,20 @@ impl Transaction {
         });
         let mut states = states.into_iter();
         states.try_for_each(|state| self.seal(element, before.as_ref(), &mut subject, state))
+    }
+
+    /// Puts the markers of an element back into states that were read through a view. A policy may test a redacted property, and
+    /// a constraint may demand it.
+    fn restore_markers(&self, element: ElementId, states: &mut [&mut ElementState]) {
+        for redaction in self.state.replica.redactions.of_element(element) {
+            for state in &mut *states {
+                for key in redaction.keys_of(element) {
+                    if state.property(*key).is_none() {
+                        set_property(state.properties_mut(), *key, marker());
+                    }
+                }
+            }
+        }
     }
 
     fn seal(
@@ -194,7 +251,7 @@ impl Transaction {
             state
                 .properties()
                 .iter()
-                .any(|(_, it)| matches!(it, Value::Sealed(_)))
+                .any(|(_, it)| matches!(it, Value::Sealed(sealed) if !sealed.is_marker()))
         };
         if let Some(((key, _), key_id)) = earlier
             .iter()

@@ -14,6 +14,7 @@ use super::{Changed, Result, SchemaChange, Transaction, TransactionState};
 use crate::error::GraphError;
 use crate::ids::{ElementId, IndexId, KeyId, Version};
 use crate::log::replica::Replica;
+use crate::redaction::marker::is_marker;
 use crate::schema::catalog::ReadCatalog;
 use crate::schema::index::{FULLTEXT_KEYS_MAX, RuleDefinition, RuleKind, Target};
 use crate::schema::index_build::Build;
@@ -56,7 +57,9 @@ pub(crate) fn check_alone(
                     constraint: Arc::clone(&rule.name),
                 });
             }
-            (Some(value), RuleKind::Typed(types)) if !types.contain(value) => {
+            (Some(value), RuleKind::Typed(types))
+                if !(types.contain(value) || is_marker(value)) =>
+            {
                 return Err(GraphError::PropertyOfWrongType {
                     element: named(element),
                     property: property_name(rule, &names(), *key),

@@ -180,7 +180,7 @@ impl GraphRead {
         for state in said
             .iter_mut()
             .filter_map(|(_, state)| state.as_mut())
-            .filter(|_| self.has_personal_properties())
+            .filter(|_| self.has_concealed())
         {
             self.open_state(Arc::make_mut(state))?;
         }

@@ -365,7 +365,7 @@ impl GraphRead {
     /// Raw access, if the policy hides none of some elements, and no property that some conditions read.
     fn unfiltered_for(&self, among: Among<'_>, conditions: &[Filter]) -> Option<&RawRead> {
         self.unrestricted()
-            .filter(|_| !self.has_personal_properties())
+            .filter(|_| !self.has_concealed())
             .or_else(|| {
                 let mut keys = Vec::new();
                 conditions
@@ -471,11 +471,11 @@ impl GraphRead {
     }
 
     /// The same view, which notes what is read through it and is slower for that. `None` unless the view was asked for by
-    /// its version, in a graph without stated valid times and personal properties.
+    /// its version, in a graph without stated valid times, personal properties and redacted values.
     #[must_use]
     pub fn noting(&self) -> Option<Self> {
         self.unrestricted()
-            .filter(|_| !self.has_personal_properties())?
+            .filter(|_| !self.has_concealed())?
             .noting()
             .map(Self::new)
     }

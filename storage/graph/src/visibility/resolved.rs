@@ -18,11 +18,11 @@ pub(crate) trait Attributes {
     fn value(&self, key: KeyId) -> Result<Value, GraphError>;
 
     /// Whether a predicate [of the past](Predicate::Earlier) holds.
-    fn meets_earlier(&self, predicate: &Resolved) -> Result<bool, GraphError>
+    fn meets_earlier(&self, predicate: &Resolved, unknown: bool) -> Result<bool, GraphError>
     where
         Self: Sized,
     {
-        predicate.holds(self)
+        predicate.holds_if(self, unknown)
     }
 }
 
@@ -40,9 +40,11 @@ impl Attributes for ElementState {
     }
 }
 
-/// Applies a test. It refuses a sealed value, whose erasure would change who sees the element.
-pub(crate) fn passes(test: &Test, value: &Value) -> Result<bool, GraphError> {
+/// Applies a test, which gives `unknown` for a redacted value. It refuses a sealed value, whose erasure would change who sees
+/// the element.
+pub(crate) fn passes(test: &Test, value: &Value, unknown: bool) -> Result<bool, GraphError> {
     match value {
+        Value::Sealed(sealed) if sealed.is_marker() => Ok(unknown),
         Value::Sealed(sealed) if sealed.is_tombstone() => Ok(test.passes(&Value::Null)),
         Value::Sealed(_) => Err(GraphError::Personal(
             "a policy that applies to you has a condition on a personal property; its author has to use another property".to_owned(),
@@ -151,19 +153,28 @@ impl Resolved {
         }
     }
 
-    /// Whether it holds for a state.
+    /// Whether it holds for a state, whatever values the state's redacted properties had. An erasure thus grants nobody anything.
     pub(crate) fn holds(&self, state: &impl Attributes) -> Result<bool, GraphError> {
+        self.holds_if(state, false)
+    }
+
+    /// Whether it holds if the tests of redacted values give `unknown`, and the opposite under a negation.
+    pub(crate) fn holds_if(
+        &self,
+        state: &impl Attributes,
+        unknown: bool,
+    ) -> Result<bool, GraphError> {
         Ok(match self {
             Self::Constant(value) => *value,
             Self::UnknownName | Self::UnknownType => false,
             Self::Label(label) => state.has_label(*label),
             Self::Type(type_id) => state.type_id() == Some(*type_id),
-            Self::Property(key, test) => passes(test, &state.value(*key)?)?,
-            Self::Not(inner) => !inner.holds(state)?,
-            Self::Earlier(inner) => state.meets_earlier(inner)?,
+            Self::Property(key, test) => passes(test, &state.value(*key)?, unknown)?,
+            Self::Not(inner) => !inner.holds_if(state, !unknown)?,
+            Self::Earlier(inner) => state.meets_earlier(inner, unknown)?,
             Self::Joined { is_any, parts } => {
                 for part in parts {
-                    if part.holds(state)? == *is_any {
+                    if part.holds_if(state, unknown)? == *is_any {
                         return Ok(*is_any);
                     }
                 }

@@ -3,11 +3,19 @@
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
+use std::sync::Arc;
 
+use retrograph_cold::tier::{CacheSettings, ColdStore};
 use retrograph_engine::AsOf;
+use retrograph_graph::redaction::Order;
+use retrograph_graph::{Graph, GraphError};
 use retrograph_heads::TreeHead;
 use retrograph_keys::durable;
-use retrograph_server::{GraphInfo, RESTORING_FOLDER, ledger_name, recorded_signing_keys};
+use retrograph_objects::Credentials;
+use retrograph_server::{
+    COLD_FOLDER, Database, GraphInfo, OpenOptions, RESTORING_FOLDER, ledger_name,
+    recorded_signing_keys,
+};
 
 use super::plan::{Plan, Target};
 use super::replay::Replay;
@@ -48,13 +56,15 @@ impl Repository {
             &data.join(RESTORING_FOLDER),
             job,
             |mut workshop| {
-                let mut keys = String::new();
+                let (mut keys, orders, mut is_any_due) = (String::new(), self.erasures()?, false);
                 let restored = assemble(
                     &mut workshop,
                     &plan,
                     point,
                     Purpose::Serve { is_partial },
                     |replay| {
+                        is_any_due |= is_concerned(&replay.graph, &orders)
+                            .map_err(BackupError::graph(&replay.name))?;
                         if replay.name == SYSTEM {
                             let recorded = recorded_signing_keys(&replay.graph)
                                 .map_err(BackupError::graph(SYSTEM))?;
@@ -64,7 +74,11 @@ impl Repository {
                     },
                 )?;
                 let assembly = workshop.assembly_path();
+                workshop.assembly.list_erasures(&orders)?;
                 workshop.assembly.finish_to_serve()?;
+                if is_any_due {
+                    repeat_erasures(&assembly)?;
+                }
                 let moved = durable::publish(&assembly.join(FORMER_KEYS_FILE), keys.as_bytes())
                     .and_then(|()| move_in(&assembly, data));
                 moved
@@ -112,6 +126,28 @@ impl Repository {
             None => Ok(restored),
         }
     }
+}
+
+/// Whether a restored graph has something that was erased.
+fn is_concerned(graph: &Graph, orders: &[Order]) -> std::result::Result<bool, GraphError> {
+    for order in orders {
+        if graph.is_due(order)? {
+            return Ok(true);
+        }
+    }
+    Ok(!graph.unexamined_redactions()?.is_empty())
+}
+
+/// Carries the erasures out in a restored directory. Opening it begins the new incarnations, so the redactions do not continue the
+/// ledgers of the original.
+fn repeat_erasures(directory: &Path) -> Result<()> {
+    let database = Database::open(directory, OpenOptions::default())?;
+    let cold = ColdStore::new(Credentials::default(), CacheSettings::default());
+    database.use_cold_tier(Arc::new(cold.with_copies(directory.join(COLD_FOLDER))));
+    database
+        .repeat_all_erasures()
+        .map_err(BackupError::Erasures)?;
+    Ok(database.flush()?)
 }
 
 /// Why everything is restored.

@@ -66,6 +66,7 @@ impl Repository {
             workshop.add(system)?;
             workshop.add(replay)?;
             let path = workshop.assembly_path();
+            workshop.assembly.list_erasures(&self.erasures()?)?;
             workshop.assembly.finish()?;
             job.check()?;
             database.restore_graph_by(

@@ -97,10 +97,8 @@ impl<'a> Replay<'a> {
         for &(index, payload) in entries.iter().filter(|(index, _)| *index > self.index) {
             if self.is_past_target(index, payload, record) {
                 self.is_over = true;
-                self.has_later = matches!(
-                    Entry::decode(index, payload),
-                    Ok((_, Entry::Commit { .. } | Entry::Ingest { .. }))
-                );
+                self.has_later =
+                    Entry::decode(index, payload).is_ok_and(|(_, it)| it.header().is_some());
                 self.through = match self.target {
                     Target::Moment(AsOf::Time(time)) => time.0,
                     Target::Until(time) => self.through.max(time),
@@ -146,12 +144,11 @@ impl<'a> Replay<'a> {
             return false;
         };
         match (entry, moment) {
-            (Entry::Commit { header, .. } | Entry::Ingest { header, .. }, _) => {
-                CommitHeader::decode(header).is_ok_and(|header| match moment {
+            (entry, _) if let Some(header) = entry.header() => CommitHeader::decode(header)
+                .is_ok_and(|header| match moment {
                     AsOf::Time(time) => header.time > time,
                     AsOf::Version(version) => header.version > version,
-                })
-            }
+                }),
             (Entry::Mark(mark), AsOf::Time(time)) => mark > time,
             // A horizon has no time. One that may be after the target would take away history that the user wants back.
             (Entry::Horizon(_), AsOf::Time(time)) => {

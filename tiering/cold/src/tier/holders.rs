@@ -23,9 +23,9 @@ use super::mover::TierError;
 use super::store::ColdStore;
 
 const HOLDERS: &str = "holders";
-const TRASH: &str = "trash";
+pub(super) const TRASH: &str = "trash";
 
-type Names = BTreeSet<String>;
+pub(super) type Names = BTreeSet<String>;
 
 /// The folder in which one incarnation of a graph writes its files.
 pub(super) fn folder_of(graph: &Graph) -> String {
@@ -41,7 +41,7 @@ pub(super) fn unique() -> String {
 }
 
 /// The names of some files, by store.
-fn by_store<'f>(files: impl Iterator<Item = &'f ColdFile>) -> BTreeMap<Arc<str>, Names> {
+pub(super) fn by_store<'f>(files: impl Iterator<Item = &'f ColdFile>) -> BTreeMap<Arc<str>, Names> {
     let mut all = BTreeMap::<_, Names>::new();
     for file in files {
         all.entry(Arc::clone(&file.store))
@@ -51,14 +51,14 @@ fn by_store<'f>(files: impl Iterator<Item = &'f ColdFile>) -> BTreeMap<Arc<str>,
     all
 }
 
-fn write_list(objects: &Objects, name: &str, names: &Names) -> Result<(), TierError> {
+pub(super) fn write_list(objects: &Objects, name: &str, names: &Names) -> Result<(), TierError> {
     let text = serde_json::Value::from_iter(names.iter().map(String::as_str)).to_string();
     objects.create(name, text.into_bytes())?;
     Ok(())
 }
 
 /// The names in a list; none if the list has been removed.
-fn read_list(objects: &Objects, name: &str) -> Result<Option<Names>, TierError> {
+pub(super) fn read_list(objects: &Objects, name: &str) -> Result<Option<Names>, TierError> {
     let read = |object: retrograph_objects::Object| {
         serde_json::from_slice(&object.bytes).map_err(|error| ColdError::Damaged {
             file: objects.url_of(name),
@@ -189,7 +189,7 @@ pub(super) struct Held {
     names: Names,
 }
 
-fn empty_trash(objects: &Objects) -> Result<(), TierError> {
+pub(super) fn empty_trash(objects: &Objects) -> Result<(), TierError> {
     let now = format!("{TRASH}/{:020}.", MachineClock.now().0);
     let due = Vec::from_iter(
         objects

@@ -12,6 +12,7 @@ mod holders;
 mod metrics;
 mod mover;
 mod procedures;
+mod scrub;
 mod service;
 mod store;
 

@@ -95,6 +95,8 @@ pub struct Mover<'a> {
     objects: Objects,
     go_on: &'a dyn Fn(Moved) -> bool,
     moved: Moved,
+    /// The removals that the graph had before any row was read.
+    removals: u64,
 }
 
 impl<'a> Mover<'a> {
@@ -114,6 +116,7 @@ impl<'a> Mover<'a> {
             objects: cold.objects(url, true)?,
             go_on,
             moved: Moved::default(),
+            removals: graph.removals().count,
         })
     }
 
@@ -194,6 +197,31 @@ impl<'a> Mover<'a> {
             })?;
         }
         Ok(())
+    }
+
+    /// Replaces a file that was written before a removal. A file without a removed row is only recorded again.
+    pub(super) fn renew(
+        &mut self,
+        file: &Arc<ColdFile>,
+        has_removed_rows: bool,
+    ) -> Result<(), TierError> {
+        let (graph, tiers) = (self.graph, self.graph.tiers());
+        let added = match has_removed_rows {
+            true => self.write(file.table, [file.after, file.until], |visit| {
+                graph.pass_cold(std::slice::from_ref(file), visit)
+            })?,
+            false => vec![ColdFile {
+                removals: self.removals,
+                ..ColdFile::clone(file)
+            }],
+        };
+        self.record(TierChange {
+            after: tiers.boundary,
+            boundary: tiers.boundary,
+            leaves: tiers.leaves,
+            added,
+            removed: vec![file.sha256],
+        })
     }
 
     fn check_wanted(&self) -> Result<(), TierError> {
@@ -278,6 +306,7 @@ impl<'a> Mover<'a> {
             .into(),
             first_key,
             last_key,
+            removals: self.removals,
         };
         self.objects.create(&file.name, bytes)?;
         let (mut expected, mut is_same) = (rows.rows(), true);

@@ -43,25 +43,19 @@ pub(super) struct Work {
 pub struct Tiering {
     database: Weak<Database>,
     store: Arc<ColdStore>,
-    delete_after: Duration,
     jobs: JobKind,
-    /// Held while files are written or tidied.
-    working: Mutex<()>,
     /// By the name of the graph.
     pub(super) work: Mutex<HashMap<Arc<str>, Work>>,
 }
 
 impl Tiering {
-    /// Lets a database read cold files, and registers the procedures `tier.*`. A file that no graph needs any more is deleted
-    /// once `delete_after` has passed.
-    fn attach(registry: &Registry<'_>, store: ColdStore, delete_after: Duration) -> Arc<Self> {
+    /// Lets a database read cold files, and registers the procedures `tier.*`.
+    fn attach(registry: &Registry<'_>, store: ColdStore) -> Arc<Self> {
         let database = registry.database();
         let tiering = Arc::new(Self {
             database: Arc::downgrade(database),
             store: Arc::new(store),
-            delete_after,
             jobs: registry.job_kind("tier"),
-            working: Mutex::default(),
             work: Mutex::default(),
         });
         database.use_cold_tier(Arc::<ColdStore>::clone(&tiering.store));
@@ -93,7 +87,7 @@ impl Tiering {
             ..JobStart::default()
         });
         let go_on = &|| go_on() && !job.cancel_token().is_cancelled();
-        let _working = self.working.lock();
+        let _working = self.store.working.lock();
         let note = |change: &dyn Fn(&mut Work)| {
             change(
                 self.work
@@ -109,7 +103,7 @@ impl Tiering {
         };
         let outcome = self.advance(policy, graph, &told).and_then(|moved| {
             let tiers = graph.tiers();
-            self.store.tidy(graph, self.delete_after)?;
+            self.store.tidy(graph, self.store.delete_after)?;
             note(&|work| work.tidied = Some((Arc::clone(&tiers), Instant::now())));
             graph.sweep(go_on)?;
             Ok(moved)
@@ -225,7 +219,7 @@ impl Tiering {
     /// A backup that is served has its own copies of its cold files. They are removed once the stores have all files, and hold
     /// them for this database.
     fn give_copies_back(&self, database: &Database, copies: &Path) -> Result<(), TierError> {
-        let _working = self.working.lock();
+        let _working = self.store.working.lock();
         for info in database.held_graphs()? {
             self.store
                 .adopt_files(&*database.graph(&info.name)?, copies)?;
@@ -275,10 +269,11 @@ pub struct Feature {
 impl Extension for Feature {
     fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
         let database = registry.database();
-        let store = ColdStore::new(self.credentials.clone(), self.cache)
+        let mut store = ColdStore::new(self.credentials.clone(), self.cache)
             .with_credentials_file(self.credentials_file.clone())
             .with_copies(database.path().join(COLD_FOLDER));
-        let tiering = Tiering::attach(registry, store, self.delete_after);
+        store.delete_after = self.delete_after;
+        let tiering = Tiering::attach(registry, store);
         let store = Arc::clone(&tiering.store);
         registry.metrics(move |_, out| metrics::write(out, &store.statistics()));
         let schedule = Schedule::every("tier", self.interval)

@@ -14,9 +14,10 @@ use parking_lot::Mutex;
 use retrograph_admission::without_slot;
 use retrograph_errors::chain;
 use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{Graph, Reads};
 use retrograph_objects::{Credentials, ObjectError, Objects};
-use retrograph_server::{ColdStatistics, ColdTier, ColdTierError};
+use retrograph_server::{ColdStatistics, ColdTier, ColdTierError, Remainder};
 use sha2::{Digest as _, Sha256};
 
 use super::cache::Cache;
@@ -62,6 +63,10 @@ pub struct ColdStore {
     bytes: AtomicU64,
     read_failures: AtomicU64,
     pub(super) move_failures: AtomicU64,
+    /// How long a file stays in its store after its graph has ceased to name it.
+    pub(super) delete_after: Duration,
+    /// Held while files are written or tidied.
+    pub(super) working: Mutex<()>,
 }
 
 impl ColdStore {
@@ -73,6 +78,8 @@ impl ColdStore {
             stores: Mutex::default(),
             cache: Mutex::new(Cache::new(cache.bytes_max, cache.time_to_live)),
             requests: AtomicU64::new(0),
+            delete_after: Duration::ZERO,
+            working: Mutex::default(),
             bytes: AtomicU64::new(0),
             read_failures: AtomicU64::new(0),
             move_failures: AtomicU64::new(0),
@@ -303,6 +310,20 @@ impl ColdTier for ColdStore {
 
     fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError> {
         self.adopt_files(graph, copies)
+            .map_err(|error| ColdTierError::Store(error.into()))
+    }
+
+    fn scrub(&self, graph: &Arc<Graph>, go_on: &dyn Fn() -> bool) -> Result<(), ColdTierError> {
+        self.replace_outdated(graph, go_on)
+            .map_err(|error| ColdTierError::Store(error.into()))
+    }
+
+    fn remainders(
+        &self,
+        graph: &Graph,
+        before: SystemTime,
+    ) -> Result<Vec<Remainder>, ColdTierError> {
+        self.undeleted(graph, before)
             .map_err(|error| ColdTierError::Store(error.into()))
     }
 

@@ -258,7 +258,13 @@ fn receipts_and_proofs_reach_across_the_boundary_and_their_hot_rows_go() {
         assert_eq!(tiered.files(table).len(), 1, "{table:?}");
     }
     // The first leaf has the key of the salts.
-    let key = graph.read_latest().identity().unwrap().salt_key;
+    let key = graph
+        .read_latest()
+        .identity()
+        .unwrap()
+        .salt_key
+        .kept()
+        .unwrap();
     let mut has_key = false;
     tiered
         .cold

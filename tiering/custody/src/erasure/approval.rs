@@ -18,7 +18,7 @@ use crate::procedure::int;
 /// How many elements of a graph and its copies can be erased within a day without an approval.
 const UNAPPROVED_MAX: u64 = 100;
 
-/// The approval that an erasure needs, if it needs one. It counts only for the same elements.
+/// The approval that an erasure needs, if it needs one. It counts only for the same elements and plain properties.
 pub(super) fn needed(
     records: &Records<'_>,
     erasure: &Erasure,
@@ -52,12 +52,16 @@ pub(super) fn needed(
         .as_ref()
         .map(|reason| format!(" ({reason})"))
         .unwrap_or_default();
+    let redacted = erasure.redacted.as_ref().filter(|names| !names.is_empty());
+    let plain = redacted.map(|names| format!(" with the plain properties {}", names.join(", ")));
+    let plain = plain.unwrap_or_default();
     let digest = Sha256::new_with_prefix(erasure.group.to_be_bytes())
-        .chain_update(erasure.elements.join(" "));
+        .chain_update(erasure.elements.join(" "))
+        .chain_update(&plain);
     Ok(Some(GuardedChange {
         kind: Some("erasure.request"),
         subject: format!(
-            "erase {count} of the elements of graph `{}`, {why}{reason}",
+            "erase {count} of the elements of graph `{}`{plain}, {why}{reason}",
             erasure.graph
         ),
         circumstances: hex::encode(digest.finalize()),

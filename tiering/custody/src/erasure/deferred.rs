@@ -63,7 +63,7 @@ pub(crate) fn save(
         let name = |state: &str| format!("{}/{}.{state}", keyring.id(), erasure.id);
         let own = name(&erasure.state);
         if STATES.contains(&&*erasure.state) && !stored.contains(&own) {
-            let holds = covering_holds(&records, &erasure)?
+            let holds = covering_holds(database, &records, &erasure)?
                 .into_iter()
                 .map(|hold| hold.id);
             let holds = Vec::from_iter(holds.chain(erasure.lost_holds.clone().unwrap_or_default()));

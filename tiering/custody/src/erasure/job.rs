@@ -1,4 +1,4 @@
-//! Erasures as jobs. A job has two parts: the keys are ordered destroyed, and all their holders confirm that.
+//! Erasures as jobs. A job has two parts: the erasure is ordered, and it becomes final.
 
 use retrograph_engine::QueryError;
 use retrograph_extension::{DurableJob, JobState};
@@ -19,7 +19,7 @@ pub(super) fn record(
 ) -> Result<(), QueryError> {
     let (done, state, remark) = match &*erasure.state {
         "deferred" => {
-            let obstacles = obstacles(&database.records()?, erasure)?;
+            let obstacles = obstacles(database, &database.records()?, erasure)?;
             let remark = format!("it waits for {}", obstacles.join(", "));
             (
                 0,
@@ -32,7 +32,7 @@ pub(super) fn record(
         _ if remains(erasure).is_empty() => (2, JobState::Complete, None),
         _ => {
             let remark =
-                "the keys are destroyed, but a value stays readable; `erasure list` says where";
+                "the erasure has ended, but a value stays readable; `erasure list` says where";
             (2, JobState::Failed, Some(remark.to_owned()))
         }
     };
@@ -60,12 +60,12 @@ pub(crate) fn record_all(database: &Database) -> Result<(), QueryError> {
         .try_for_each(|erasure| record(database, erasure, "system"))
 }
 
-/// Withdraws an erasure whose keys are not destroyed yet.
+/// Withdraws an erasure that is still deferred.
 pub(crate) fn cancel(database: &Database, job: &JobStep, by: CommitInfo) -> Result<(), QueryError> {
     let (erasure, _) = database.change_records(&by, |records| {
         let text = "MATCH (e:Erasure {id: $id, state: 'deferred'}) SET e.state = 'cancelled' RETURN properties(e)";
         let found = records.read(text, [("id", job.job.as_str().into())])?.pop();
-        found.ok_or_else(|| refused("the keys of the erasure are destroyed already, so it cannot be cancelled"))
+        found.ok_or_else(|| refused("the erasure is carried out already, so it cannot be cancelled"))
     })?;
     record(database, &erasure, &by.actor)
 }

@@ -96,7 +96,7 @@ fn exchange(
     })
 }
 
-fn exists(read: &GraphRead, element: ElementId) -> Result<bool, GraphError> {
+pub(super) fn exists(read: &GraphRead, element: ElementId) -> Result<bool, GraphError> {
     match element {
         ElementId::Node(id) => read.node_exists(id),
         ElementId::Relationship(id) => read.relationship_exists(id),

@@ -110,11 +110,18 @@ fn register(
     }
 }
 
-/// The holds in force on a graph and its forks.
-pub(crate) fn active_in(records: &Records<'_>, family: u64) -> Result<Vec<Terms>, QueryError> {
+/// The holds in force on a graph and its forks, each with the group of its graph.
+pub(crate) fn active_in(
+    records: &Records<'_>,
+    family: u64,
+) -> Result<Vec<(u64, Terms)>, QueryError> {
     let text =
         "MATCH (h:Hold {family: $family, state: 'active'}) RETURN properties(h) ORDER BY h.placed";
-    records.read(text, [("family", family.to_value())])
+    let found = records.run(text, [("family", family.to_value())])?;
+    found
+        .iter()
+        .map(|hold| Ok((hold.count("group"), Terms::read(hold)?)))
+        .collect()
 }
 
 /// A hold as messages name it.

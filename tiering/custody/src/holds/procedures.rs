@@ -183,6 +183,8 @@ fn place(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
         Some(_) => return Err(refused("the option `query` is a string")),
     };
     let (id, changing) = (new_id(), call.custody.changing.lock());
+    // An erasure that was ordered before must not remove values once the hold stands.
+    crate::erasure::member::redact_first(call.custody, database, &graph)?;
     let record = loop {
         let Period { from, to } = period(&graph, &options)?;
         let record = Terms {

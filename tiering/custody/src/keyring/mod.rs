@@ -121,7 +121,7 @@ pub(crate) fn maintain(custody: &Custody, database: &Database) -> Result<(), Que
             .map_err(refused);
     }
     add_holders(custody, database)?;
-    let text = "MATCH (e:Erasure {state: 'erased'}) RETURN {epoch: e.epoch} LIMIT 1";
+    let text = "MATCH (e:Erasure {state: 'erased'}) WHERE e.epoch IS NOT NULL AND e.members IS NULL RETURN {epoch: e.epoch} LIMIT 1";
     let settings = settings(&database.records()?)?;
     if database.records()?.run(text, [])?.is_empty() {
         return members::settle(custody, database)
@@ -129,7 +129,7 @@ pub(crate) fn maintain(custody: &Custody, database: &Database) -> Result<(), Que
             .map_err(refused);
     }
     let settled = settle_all(custody, database, &settings);
-    erasure::finalize(database, &settings, &settled)?;
+    erasure::note_keys_gone(database, &settings, &settled)?;
     let failure = settled
         .into_iter()
         .find_map(|(member, epoch)| Some((member, epoch.err()?)));

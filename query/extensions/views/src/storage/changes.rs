@@ -77,7 +77,7 @@ impl Timetable {
         );
         // Without stated times there is nothing to know.
         let is_covered = first >= self.since || (from.valid_at.is_none() && to.valid_at.is_none());
-        (from.incarnation == to.incarnation && is_covered).then(|| {
+        (from.past == to.past && is_covered).then(|| {
             let later = self.entries.range((
                 Bound::Included((first, ElementId::Node(NodeId(0)))),
                 Bound::Unbounded,

@@ -9,6 +9,7 @@ use retrograph_engine::{
 };
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::personal::{SubjectTrace, Subjects};
+use retrograph_graph::redaction::PastId;
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphError, GraphRead};
 
@@ -17,8 +18,8 @@ use super::Failure;
 /// A state of a graph: a version, and an instant of valid time at or after its commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Moment {
-    /// A restore or a recovery gives the same version number another content.
-    pub incarnation: Option<([u8; 16], u64)>,
+    /// A restore, a recovery or a redaction gives the same version number another content.
+    pub past: Option<PastId>,
     pub version: Version,
     pub committed: SystemTime,
     /// Absent while the graph has no stated valid times.
@@ -28,9 +29,8 @@ pub(crate) struct Moment {
 impl Moment {
     /// The state that a view of the graph shows; `None` if it is about valid time before its version was committed.
     pub fn of(read: &GraphRead) -> Option<Self> {
-        let incarnation = read.identity().map(|it| (it.graph, it.incarnation));
         let moment = Self {
-            incarnation,
+            past: read.past_id(),
             version: read.version(),
             committed: read.time().ok()?,
             valid_at: read.valid_instant(),

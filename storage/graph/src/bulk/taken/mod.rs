@@ -82,7 +82,7 @@ struct Source<'a> {
 
 impl TakenValues {
     pub fn new(leader: &Leader) -> Self {
-        let hash = sha256(&leader.identity.salt_key);
+        let hash = sha256(&leader.identity.family());
         Self {
             replica: Arc::clone(&leader.replica),
             seed: u64::from_le_bytes(std::array::from_fn(|at| hash.0[at])),

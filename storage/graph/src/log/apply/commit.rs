@@ -109,6 +109,8 @@ pub(crate) struct Outcome {
     pub counts: BTreeMap<Statistic, i64>,
     /// The catalog with its changes, if it has any.
     pub catalog: Option<Catalog>,
+    /// A leaf that follows that of the commit.
+    pub second_leaf: Option<Vec<u8>>,
 }
 
 /// One commit being applied.
@@ -202,6 +204,7 @@ impl Replica {
             touched,
             counts,
             catalog,
+            second_leaf,
         } = outcome;
         let version = header.version;
         let mut now = self.counts.write();
@@ -220,6 +223,9 @@ impl Replica {
         }
         drop(now);
         let leaf = machine.append_leaves([header_bytes], &mut batch);
+        if let Some(leaf) = second_leaf {
+            machine.append_entry(&leaf, &mut batch);
+        }
         let mut touched_bytes = Vec::with_capacity(32);
         touched.encode(&mut touched_bytes);
         let row = CommitRow {
@@ -522,6 +528,7 @@ impl Application<'_> {
                 touched: self.touched,
                 counts: self.counts,
                 catalog: self.changed_catalog,
+                second_leaf: None,
             },
         )
     }

@@ -16,6 +16,7 @@ mod closings;
 mod commit;
 mod lookup;
 mod new_rows;
+mod redaction;
 mod rules;
 mod segments;
 mod tiles;
@@ -38,23 +39,24 @@ use super::replica::Replica;
 use crate::error::{ApplyError, GraphError};
 use crate::graph::Applied;
 use crate::ids::{ElementId, SystemTime, Version};
+use crate::proof::receipts::statement_row;
 use crate::schema::catalog::Catalog;
 use crate::store::blocks::Blocks;
 use crate::store::cold::{TierChange, Tiers};
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
-use crate::store::encoding::varint::{Reader, put_u64};
+use crate::store::encoding::varint::Reader;
 use crate::store::holds::{Hold, Holds};
 use crate::store::kv::{Family, OrderedStore, StoreError, WriteBatch};
 use crate::store::retention::read_horizon;
-use crate::store::rows::entry::{LeafRow, leaf_key, log_index_key, statement_key};
+use crate::store::rows::entry::{LeafRow, commit_salt_key, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, CUSTODY_FORMAT, HORIZON_FORMAT, HORIZON_KEY,
     IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic,
     TIER_FORMAT, block_key, blocks_given_value, incarnation_entry_key, integer_value, part_key,
     part_prefix, put_owner, read_integer, statistic_prefix,
 };
-use crate::store::rows::{prefix_end, put_bytes};
+use crate::store::rows::prefix_end;
 use crate::valid_time::asserted_times::StatedTimes;
 
 /// One change of a commit, as observers are told.
@@ -303,6 +305,7 @@ impl Replica {
             .store(read_horizon(store)?.0, Ordering::Release);
         self.cold.publish(Tiers::load(store)?);
         self.holds.store(Arc::new(Holds::load(store)?));
+        self.redactions.load(store)?;
         self.identity.store(loaded.identity.clone());
         self.incarnation_entries
             .store(Arc::new(incarnation::load(store)?));
@@ -389,9 +392,9 @@ impl Replica {
                 parts,
                 grants,
                 effects,
+                salt,
             } => {
-                let decoded = CommitHeader::decode(header)?;
-                check_commit(machine, &decoded)?;
+                let decoded = begin_commit(machine, header, salt, &mut batch)?;
                 let whole = self.join_parts(machine, parts, effects)?;
                 machine.drop_parts(&mut batch);
                 self.put_grants(&grants, &mut batch);
@@ -408,9 +411,9 @@ impl Replica {
                 grants,
                 periods,
                 plan,
+                salt,
             } => {
-                let decoded = CommitHeader::decode(header)?;
-                check_commit(machine, &decoded)?;
+                let decoded = begin_commit(machine, header, salt, &mut batch)?;
                 let contents = self.join_parts(machine, machine.parts, &[])?;
                 machine.drop_parts(&mut batch);
                 self.put_grants(&grants, &mut batch);
@@ -422,6 +425,21 @@ impl Replica {
                     (periods, plan),
                     contents.as_deref(),
                 )?;
+            }
+            Entry::Redaction {
+                header,
+                secret,
+                record,
+            } => {
+                let decoded = begin_commit(machine, header, None, &mut batch)?;
+                let whole = self.join_parts(machine, machine.parts, record)?;
+                machine.drop_parts(&mut batch);
+                let content = (&secret, whole.as_deref().unwrap_or(record));
+                self.apply_redaction(machine, batch, kind, (header, &decoded), content)?;
+            }
+            Entry::Openings(erased) => {
+                machine.drop_parts(&mut batch);
+                self.apply_openings(machine, batch, kind, &erased)?;
             }
             Entry::Lead => {
                 machine.drop_parts(&mut batch);
@@ -489,13 +507,9 @@ impl Replica {
                 let leaves = statements.iter().map(|stated| stated.public);
                 let first = machine.append_leaves(leaves, &mut batch);
                 batch.put(Family::Entry, &leaf_key(first), &row);
-                let mut value = Vec::new();
                 for (leaf, stated) in (first..).zip(statements) {
-                    value.clear();
-                    put_u64(leaf, &mut value);
-                    put_bytes(stated.public, &mut value);
-                    value.extend_from_slice(stated.private);
-                    batch.put(Family::Entry, &statement_key(&stated.id), &value);
+                    let row = statement_row(leaf, stated.public, stated.private);
+                    batch.put(Family::Entry, &statement_key(&stated.id), &row);
                 }
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;
@@ -643,7 +657,14 @@ fn check_time(machine: &Machine, time: SystemTime) -> Result<(), Stop> {
     Ok(())
 }
 
-fn check_commit(machine: &Machine, header: &CommitHeader) -> Result<(), Stop> {
+/// Reads the header of a commit, checks that the commit is the next, and stores the salt that it carries.
+fn begin_commit(
+    machine: &Machine,
+    header: &[u8],
+    salt: Option<[u8; 32]>,
+    batch: &mut WriteBatch,
+) -> Result<CommitHeader, Stop> {
+    let header = CommitHeader::decode(header)?;
     if header.version != machine.applied.version.next() {
         return Err(Stop::Diverged(format!(
             "it makes version {} where {} is next",
@@ -651,7 +672,11 @@ fn check_commit(machine: &Machine, header: &CommitHeader) -> Result<(), Stop> {
             machine.applied.version.next()
         )));
     }
-    check_time(machine, header.time)
+    check_time(machine, header.time)?;
+    if let Some(salt) = salt {
+        batch.put(Family::Entry, &commit_salt_key(header.version), &salt);
+    }
+    Ok(header)
 }
 
 impl Replica {

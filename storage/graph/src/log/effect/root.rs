@@ -13,7 +13,7 @@
 //! guessed. An element version is replaced only once, which makes the commit salt unique without
 //! being stored. Only a commit that first restores a deleted element has the salt of the one that first created it,
 //! which tells whoever is shown both hashes that a restored value is the same. Integers are varints; `previous` is 0 for
-//! a creation.
+//! a creation. A graph gives its key up with its first [redaction](crate::redaction), and stores salts from then on.
 
 use retrograph_ledger::{Builder, Hash, LEAF_PREFIX, sha256, sha256_each};
 use ring::hmac;
@@ -57,10 +57,18 @@ impl EffectHasher {
     }
 
     /// A hasher for a subtree of later effects, in a commit that creates this element before any other.
-    pub(crate) fn behind(salt_key: &[u8; 32], first: ElementId) -> Self {
-        let mut hasher = Self::new(salt_key);
-        hasher.leaves.commit_salt = Some(hasher.leaves.salt_key.commit_salt(first, None));
+    pub(crate) fn behind(salt_key: &SaltKey, first: ElementId) -> Self {
+        let mut hasher = Self::with_key(salt_key.clone());
+        hasher.leaves.salting = Salting::Salt(salt_key.commit_salt(first, None));
         hasher
+    }
+
+    /// The salt of the commit; `None` before its first effect on an element.
+    pub(crate) const fn commit_salt(&self) -> Option<[u8; 32]> {
+        match self.leaves.salting {
+            Salting::Key(_) => None,
+            Salting::Salt(salt) => Some(salt),
+        }
     }
 
     /// Adds effects of a commit, given their bytes.
@@ -115,8 +123,7 @@ impl EffectHasher {
 /// The leaves of some effects that follow each other. They are laid out with gaps for what is to be hashed, so that all salts
 /// are hashed together, then all values, then all leaves.
 pub(crate) struct Leaves {
-    salt_key: SaltKey,
-    commit_salt: Option<[u8; 32]>,
+    salting: Salting,
     /// For each property: what its salt is the hash of.
     salts: Vec<u8>,
     /// For each property: a gap for its salt, and its value.
@@ -125,12 +132,26 @@ pub(crate) struct Leaves {
     leaves: Messages,
 }
 
+/// The salt of a commit, or the key from which it follows with the first element.
+enum Salting {
+    Key(SaltKey),
+    Salt([u8; 32]),
+}
+
 impl Leaves {
     /// For a commit of the graph with this key.
     pub fn new(salt_key: SaltKey) -> Self {
+        Self::with(Salting::Key(salt_key))
+    }
+
+    /// For a commit with this salt.
+    pub fn salted(commit_salt: [u8; 32]) -> Self {
+        Self::with(Salting::Salt(commit_salt))
+    }
+
+    fn with(salting: Salting) -> Self {
         Self {
-            salt_key,
-            commit_salt: None,
+            salting,
             salts: Vec::new(),
             values: Messages::default(),
             leaves: Messages::default(),
@@ -159,8 +180,14 @@ impl Leaves {
         previous: Option<Version>,
         record: Option<&[u8]>,
     ) -> Result<(), DecodeError> {
-        let first = || self.salt_key.commit_salt(element, previous);
-        let commit_salt = self.commit_salt.get_or_insert_with(first);
+        let commit_salt = &match &self.salting {
+            Salting::Salt(salt) => *salt,
+            Salting::Key(key) => {
+                let salt = key.commit_salt(element, previous);
+                self.salting = Salting::Salt(salt);
+                salt
+            }
+        };
         let leaf = self.leaves.begin_leaf();
         put_element_head(element, previous, record.is_some(), leaf);
         let Some(record) = record else {
@@ -197,6 +224,11 @@ impl Leaves {
         self.leaves.hash_with(&self.values.hash_with(&salts))
     }
 
+    /// The same, given the hash of each property.
+    pub fn hashes_with(&mut self, properties: &[[u8; 32]]) -> Vec<[u8; 32]> {
+        self.leaves.hash_with(properties)
+    }
+
     /// The data of a leaf, once the [hashes](Self::hashes) are taken.
     pub fn data(&self, at: usize) -> &[u8] {
         &self.leaves.get(at)[1..]
@@ -208,13 +240,13 @@ impl Leaves {
         self.values.clear();
         self.leaves.clear();
     }
+}
 
-    /// The salt of a property in this commit; `None` before its first effect on an element.
-    pub fn salt(&self, element: ElementId, key: KeyId) -> Option<[u8; 32]> {
-        let mut message = Vec::new();
-        put_salt_message(self.commit_salt.as_ref()?, element, key, &mut message);
-        Some(sha256(&message).0)
-    }
+/// The salt of a property in a commit.
+pub(crate) fn property_salt(commit_salt: &[u8; 32], element: ElementId, key: KeyId) -> [u8; 32] {
+    let mut message = Vec::with_capacity(SALT_MESSAGE_BYTES);
+    put_salt_message(commit_salt, element, key, &mut message);
+    sha256(&message).0
 }
 
 /// Messages in one buffer, with gaps for hashes that are not known yet.
@@ -276,7 +308,7 @@ impl SaltKey {
         Self(hmac::Key::new(hmac::HMAC_SHA256, key))
     }
 
-    fn commit_salt(&self, first: ElementId, previous: Option<Version>) -> [u8; 32] {
+    pub fn commit_salt(&self, first: ElementId, previous: Option<Version>) -> [u8; 32] {
         let mut message = Vec::with_capacity(32);
         message.extend_from_slice(&element_key(first));
         put_u64(previous.map_or(0, |version| version.0), &mut message);

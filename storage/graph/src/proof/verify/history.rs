@@ -15,6 +15,7 @@ use crate::error::GraphError;
 use crate::ids::{ElementId, LabelId, Version};
 use crate::log::replica::Replica;
 use crate::read::place;
+use crate::redaction::Redaction;
 use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::{BLOCK_IDS, Blocks};
@@ -67,6 +68,7 @@ pub(super) struct History<'s> {
     pub tiers: Arc<Tiers>,
     pub catalog: Arc<Catalog>,
     pub stated: Option<Arc<Stated>>,
+    pub redactions: Vec<Arc<Redaction>>,
     pub sums: Sums,
     blocks: Blocks,
     /// The rules whose rows are complete, by the prefix of these.
@@ -102,6 +104,7 @@ impl Replica {
             horizon: self.horizon(),
             tiers: self.cold.tiers(),
             stated: self.stated.get(),
+            redactions: self.redactions.all(),
             sums: Sums::default(),
             holds: Holds::default(),
             blocks: self.blocks.read().clone(),
@@ -133,6 +136,7 @@ impl Replica {
         for (family, mut rows) in [Family::Adjacency, Family::Index].into_iter().zip(current) {
             history.take_current_sets(family, &mut rows, &open)?;
         }
+        history.add_redacted_counts();
         history.take_counts(&mut meta)?;
         history.sums.check()?;
         Ok(Uncovered { records, leaves })
@@ -410,6 +414,21 @@ impl<'s> History<'s> {
         })
     }
 
+    /// Adds the rows that redactions have removed, which the counts of earlier versions still include.
+    fn add_redacted_counts(&mut self) {
+        for redaction in self.redactions.clone() {
+            for span in &redaction.spans {
+                let rule = span.statistic.index().and_then(|id| self.catalog.rule(id));
+                if let Some(rule) = rule.filter(|rule| rule.is_online()) {
+                    let from = span.from.max(self.floor(Some(rule)));
+                    let versions = [from, span.to.min(redaction.version)];
+                    self.sums
+                        .span(Kind::Counts, span.statistic, versions, span.count);
+                }
+            }
+        }
+    }
+
     /// Subtracts the counts that are stored.
     fn take_counts(&mut self, meta: &mut Cursor<'_>) -> Checked {
         let mut before: Option<(Statistic, u64)> = None;
@@ -418,15 +437,15 @@ impl<'s> History<'s> {
             let earlier = before
                 .replace((statistic, count))
                 .filter(|(of, _)| *of == statistic);
-            let rule = match statistic {
-                Statistic::Index(id) | Statistic::Texts(id, _) | Statistic::TextLength(id, _) => {
+            let rule = match statistic.index() {
+                Some(id) => {
                     let Some(rule) = history.catalog.rule(id).filter(|rule| rule.is_online())
                     else {
                         return Ok(());
                     };
                     Some(rule)
                 }
-                _ => None,
+                None => None,
             };
             let span = [version.max(history.floor(rule)), Version::MAX];
             let change = earlier.map_or(0, |(_, count)| count).wrapping_sub(count);

@@ -10,7 +10,7 @@ use super::history::{Checked, Cursor, History, ensure};
 use super::sums::Kind;
 use crate::ids::{ElementId, SystemTime, Version};
 use crate::log::commit::CommitHeader;
-use crate::log::entry::Entry;
+use crate::log::entry::{Entry, FORMAT, REDACTION};
 use crate::log::incarnation::IncarnationEntry;
 use crate::log::outcomes::VERSIONS;
 use crate::store::cold::ColdFile;
@@ -22,9 +22,9 @@ use crate::store::rows::entry::{
 };
 use crate::store::rows::meta::{
     CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, INCARNATION_FORMAT, Identity,
-    MOVED_KEY, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TokenKind, integer_value,
-    job_step_key, job_step_prefix, job_step_value, outcome_age_key, outcome_key, read_format,
-    read_integer,
+    MOVED_KEY, REDACTION_FORMAT, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TokenKind,
+    integer_value, job_step_key, job_step_prefix, job_step_value, outcome_age_key, outcome_key,
+    read_format, read_integer,
 };
 
 /// What the headers and the other entries say.
@@ -82,6 +82,10 @@ impl History<'_> {
         })?;
         self.take_catalog()?;
 
+        if identity.is_some_and(|identity| identity.salt_key.kept().is_none()) {
+            // The first entry has gone with the key, and a redaction stands in for it.
+            log.leaves.insert(0);
+        }
         let applied = self.applied;
         let unknown = applied.leaves.saturating_sub(log.leaves.len());
         let is_whole = log.first_row.is_none_or(|first| {
@@ -142,6 +146,22 @@ impl History<'_> {
         let is_last = incarnation_entries
             .last()
             .is_none_or(|incarnation_entry| incarnation_entry.incarnation == own);
+        if identity.salt_key.kept().is_none() {
+            let named = self.redactions.last().map(|last| &last.identity);
+            return Ok(is_last
+                && named.is_some_and(|named| match incarnation_entries {
+                    [] => named == identity,
+                    _ => {
+                        let (graph, incarnation) = (named.graph, named.incarnation);
+                        *named
+                            == Identity {
+                                graph,
+                                incarnation,
+                                ..identity.clone()
+                            }
+                    }
+                }));
+        }
         let graph = match (
             incarnation_entries
                 .first()
@@ -270,6 +290,7 @@ impl History<'_> {
             (self.horizon > Version(0), HORIZON_FORMAT),
             (self.stated.is_some(), TIMELINE_FORMAT),
             (has_incarnation_entries, INCARNATION_FORMAT),
+            (!self.redactions.is_empty(), REDACTION_FORMAT),
             (self.tiers.boundary > Version(0), TIER_FORMAT),
             (
                 self.catalog.has_personal() || self.holds != Holds::default(),
@@ -348,6 +369,7 @@ impl Log {
         self.first_row.get_or_insert(leaf);
         let count = match LeafRow::decode(value)? {
             LeafRow::Statements(ids) => ids.len() as u64,
+            LeafRow::Entry([FORMAT, REDACTION, ..]) => 1,
             LeafRow::Entry(entry) => {
                 match Entry::decode(0, entry).map(|(_, entry)| entry) {
                     Ok(Entry::Genesis(identity)) => self.genesis = Some(identity),

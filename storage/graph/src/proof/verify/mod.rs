@@ -12,13 +12,14 @@ mod sums;
 
 use std::cell::RefCell;
 
-use retrograph_ledger::{Hash, Ledger, TILE_WIDTH, TileId, TileStore, leaf_hash};
+use retrograph_ledger::{Builder, Hash, Ledger, TILE_WIDTH, TileId, TileStore, leaf_hash};
 
 use super::receipts::read_row;
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
 use crate::log::commit::CommitHeader;
-use crate::log::effect::{Effect, EffectHasher, encode_effect};
+use crate::log::effect::Effect;
+use crate::log::effect::root::LEAVES_TOGETHER;
 use crate::log::replica::Replica;
 use crate::log::{entry, incarnation};
 use crate::schema::index::RuleDefinition;
@@ -99,27 +100,51 @@ impl Replica {
         };
         let row = CommitRow::decode(&bytes)?;
         let header = CommitHeader::decode(row.header)?;
-        let mut hasher = EffectHasher::new(&self.salt_key_at(version)?);
-        let mut bytes = Vec::new();
-        for effect in self.effects(version)? {
-            bytes.clear();
-            encode_effect(&effect, &mut bytes)?;
-            hasher.push_bytes(&bytes)?;
-        }
+        let effects = self.effects(version)?;
+        let (count, root) = (effects.len() as u64, self.root_of(version, &effects)?);
         let what = || format!("commit {version}");
-        if (hasher.count(), hasher.root()) != (header.effect_count, header.effects_root) {
+        if (count, root) != (header.effect_count, header.effects_root) {
             return Err(GraphError::corrupt(
                 what(),
                 format!(
-                    "its rows give {} effects with root {}, its header says {} with root {}",
-                    hasher.count(),
-                    hasher.root(),
-                    header.effect_count,
-                    header.effects_root
+                    "its rows give {count} effects with root {root}, its header says {} with root {}",
+                    header.effect_count, header.effects_root
                 ),
             ));
         }
         self.verify_leaf(row.leaf, row.header, what)
+    }
+
+    /// The root that the commit of a version had over its effects, given these as they are stored.
+    pub(crate) fn root_of(&self, version: Version, effects: &[Effect]) -> Result<Hash, GraphError> {
+        let (salts, mut hashes, mut tree) = (self.salts(version)?, Vec::new(), Builder::new());
+        for effects in effects.chunks(LEAVES_TOGETHER) {
+            hashes.extend(salts.leaves(effects)?.1);
+        }
+        tree.push_hashes(hashes);
+        Ok(tree.root())
+    }
+
+    /// Checks that the stored redactions are exactly those that the ledger names.
+    fn verify_redactions(&self) -> Result<(), GraphError> {
+        let (redactions, mut leaves) = (self.redactions.all(), Vec::new());
+        self.leaf_rows(0..u64::MAX, &mut |leaf, row| {
+            if let LeafRow::Entry(entry @ [entry::FORMAT, entry::REDACTION, ..]) = row {
+                leaves.push((Some(leaf), entry.to_vec()));
+            }
+            Ok(())
+        })?;
+        let stored = redactions.iter().map(|redaction| {
+            let commit = self.commit_leaf(redaction.version)?;
+            Ok((commit.map(|(leaf, _)| leaf + 1), redaction.leaf()))
+        });
+        match stored.collect::<Result<Vec<_>, GraphError>>()? == leaves {
+            true => Ok(()),
+            false => Err(GraphError::corrupt(
+                "redactions",
+                "they are not those that the ledger names",
+            )),
+        }
     }
 
     /// The hash that the ledger has as a leaf, if it has that leaf.
@@ -161,7 +186,8 @@ impl Replica {
         let mut leaves = leaves.into_iter();
         incarnation::each_stored(self.store.as_ref(), |incarnation_entry, key, value| {
             let wanted = (key.to_vec(), incarnation::leaf_of(value).to_vec());
-            match leaves.next() == Some(wanted) && incarnation_entry.has_its_key() {
+            let is_keyless = self.redactions.keyless_from().is_some();
+            match leaves.next() == Some(wanted) && (is_keyless || incarnation_entry.has_its_key()) {
                 true => Ok(()),
                 false => wrong("a row is not that of its leaf in the ledger"),
             }
@@ -267,6 +293,7 @@ impl Replica {
         go_on()?;
         self.verify_entries()?;
         self.verify_incarnation_entries()?;
+        self.verify_redactions()?;
         self.verify_root()?;
         let rows = self.verify_derived(go_on)?;
         let stopped = RefCell::new(Ok(()));
@@ -283,6 +310,7 @@ impl Replica {
             rows,
             before_horizon: uncovered.records,
             unknown_leaves: uncovered.leaves,
+            redactions: self.redactions.all().len() as u64,
         })
     }
 }
@@ -301,6 +329,8 @@ pub struct Verified {
     pub before_horizon: u64,
     /// The leaves whose entries a program of format 1 did not keep.
     pub unknown_leaves: u64,
+    /// The redactions. Every value that is missing from a commit is one that they name.
+    pub redactions: u64,
 }
 
 /// The effect that a rule came by.

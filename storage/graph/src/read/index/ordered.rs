@@ -76,7 +76,12 @@ impl RawRead {
         else {
             return Ok(false);
         };
-        if self.valid_instant().is_some() || self.written_in(Space::Nodes).is_some() {
+        // The counts of earlier versions still include the rows that a redaction has removed.
+        let is_redacted = self
+            .redactions()
+            .marks(Space::Nodes, |key| rule.keys.contains(key));
+        if is_redacted || self.valid_instant().is_some() || self.written_in(Space::Nodes).is_some()
+        {
             return Ok(false);
         }
         let all = ScanCursor {

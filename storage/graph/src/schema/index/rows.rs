@@ -18,6 +18,7 @@ use smallvec::SmallVec;
 
 use super::{IndexSort, RuleDefinition, RuleKind, Target};
 use crate::ids::{ElementId, KeyId};
+use crate::redaction::marker::is_marker;
 use crate::schema::vector::digest;
 use crate::store::blocks::Space;
 use crate::store::encoding::DecodeError;
@@ -43,8 +44,9 @@ impl RuleDefinition {
     pub(crate) fn rows<E>(
         &self,
         element: ElementId,
-        mut property: impl FnMut(KeyId) -> Result<Option<Value>, E>,
+        mut stored: impl FnMut(KeyId) -> Result<Option<Value>, E>,
     ) -> Result<Rows, E> {
+        let mut property = |key| Ok(stored(key)?.filter(|value| !is_marker(value)));
         let mut rows = Rows::new();
         let mut bytes = Vec::with_capacity(32);
         match self.kind {

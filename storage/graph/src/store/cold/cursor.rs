@@ -91,6 +91,8 @@ struct Source {
     index: Option<Arc<FileIndex>>,
     /// The open block and its number.
     block: Option<(usize, Arc<Block>)>,
+    /// Whether a redaction has changed the open block, which may then lack the rows that the index names.
+    is_redacted: bool,
     head: Head,
 }
 
@@ -101,6 +103,7 @@ impl Source {
             is_reverse,
             index: None,
             block: None,
+            is_redacted: false,
             head: Head::End,
         };
         source.restart(None);
@@ -208,10 +211,18 @@ impl Source {
         }
         let block = match self.block.take().filter(|(open, _)| *open == number) {
             Some((_, block)) => block,
-            None => cold.reader(&file)?.block(&file, number)?,
+            None => {
+                let (block, is_redacted) = cold.block(&file, number)?;
+                self.is_redacted = is_redacted;
+                block
+            }
         };
         let at = first_left(block.len(), is_reverse, |at| is_passed(block.row(at).0));
         self.block = Some((number, block));
+        if at.is_none() && self.is_redacted {
+            self.head = self.bound(&blocks[number][exit], true);
+            return Ok(());
+        }
         self.go_to(at.ok_or_else(|| ColdError::Damaged {
             file: file.url(),
             problem: "has a block that does not match its index".to_owned(),

@@ -27,10 +27,10 @@ pub(crate) use self::ledger::AllTiles;
 pub use self::moving::TierStep;
 pub use self::tiers::{ColdFile, ColdTable, TierChange, Tiers};
 use super::key_list::KeyList;
-use super::kv::OrderedStore;
 use crate::error::GraphError;
 use crate::graph::GraphOptions;
 use crate::ids::Version;
+use crate::redaction::ColdFilter;
 
 /// A cold file cannot be read.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -127,12 +127,14 @@ pub(crate) struct Cold {
     pub ignores_changes: bool,
     /// Held while hot copies are removed.
     pub sweeping: Mutex<()>,
+    filter: ColdFilter,
 }
 
 impl Cold {
-    pub fn load(store: &dyn OrderedStore, options: &GraphOptions) -> Result<Self, GraphError> {
-        let tiers = Tiers::load(store)?;
+    pub fn load(filter: ColdFilter, options: &GraphOptions) -> Result<Self, GraphError> {
+        let tiers = Tiers::load(filter.store.as_ref())?;
         Ok(Self {
+            filter,
             reader: options.cold.clone(),
             ignores_changes: options.ignores_tier_changes,
             sweeping: Mutex::default(),
@@ -154,6 +156,22 @@ impl Cold {
         let boundary = tiers.boundary;
         self.tiers.store(Arc::new(tiers));
         self.boundary.store(boundary.0, Ordering::SeqCst);
+    }
+
+    /// A block of a file as the redactions have left it, and whether they have changed it.
+    fn block(&self, file: &ColdFile, number: usize) -> Result<(Arc<Block>, bool), ColdError> {
+        let block = self.reader(file)?.block(file, number)?;
+        if !self.filter.is_outdated(file) {
+            return Ok((block, false));
+        }
+        match self.filter.redacted(file.table, &block) {
+            Ok(None) => Ok((block, false)),
+            Ok(Some(redacted)) => Ok((Arc::new(redacted), true)),
+            Err(error) => Err(ColdError::Damaged {
+                file: file.url(),
+                problem: format!("cannot be redacted: {error}"),
+            }),
+        }
     }
 
     fn reader(&self, file: &ColdFile) -> Result<&dyn ColdReader, ColdError> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use retrograph_ledger::{TILE_WIDTH, TileId};
 
-use super::{ColdFile, ColdTable, Span, TierChange, Tiers, merged};
+use super::{ColdError, ColdFile, ColdTable, Span, TierChange, Tiers, merged};
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::Version;
@@ -179,6 +179,31 @@ impl Graph {
             merged(&replica.cold, None, spans.collect(), false).map_err(GraphError::from)?,
             visit,
         )
+    }
+
+    /// The cold files that were written before a removal, and may have what it has removed.
+    #[must_use]
+    pub fn outdated_files(&self) -> Vec<Arc<ColdFile>> {
+        let (replica, mut files) = (self.replica(), self.tiers().files.clone());
+        files.retain(|file| replica.cold.filter.is_outdated(file));
+        files
+    }
+
+    /// Whether a cold file has something that a redaction has removed.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn has_removed_rows(&self, file: &ColdFile) -> Result<bool, ColdError> {
+        let cold = &self.replica().cold;
+        let index = cold.reader(file)?.index(file)?;
+        if cold.filter.may_concern(file.table, &index) {
+            for number in 0..index.blocks.len() {
+                if cold.block(file, number)?.1 {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Records new cold files in the log. The caller must have read them back, because every member then removes its own

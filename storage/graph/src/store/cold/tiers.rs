@@ -1,8 +1,9 @@
 //! Which rows are cold and in which files, as the log says it and as the store keeps it.
 //!
 //! ```text
-//! change := after boundary leaves count file… count sha256(32)…
+//! change := after boundary leaves count file… count sha256(32)… [removals]
 //! file   := table(1) after until rows bytes index bytes, sha256(32) index sha256(32), store name first key last key
+//! row    := file [removals]
 //! ```
 
 use std::sync::Arc;
@@ -74,6 +75,15 @@ impl ColdTable {
         )
     }
 
+    /// Whether its rows hold values of properties or texts of queries.
+    #[must_use]
+    pub const fn holds_values(self) -> bool {
+        matches!(
+            self,
+            Self::Nodes | Self::Relationships | Self::Index | Self::Receipts
+        )
+    }
+
     /// The id of the element that a key is about, in the tables that are read by element.
     #[must_use]
     pub fn id_in(self, key: &[u8]) -> Option<u64> {
@@ -116,6 +126,9 @@ pub struct ColdFile {
     pub first_key: Vec<u8>,
     /// No row has a key after this one.
     pub last_key: Vec<u8>,
+    /// It is known to have nothing that so many [removals](crate::redaction::Removals) have removed. All files of one change
+    /// have the same number.
+    pub removals: u64,
 }
 
 impl ColdFile {
@@ -174,7 +187,22 @@ impl ColdFile {
             name: read_text(reader, what)?.into(),
             first_key: read_bytes(reader, what)?.to_vec(),
             last_key: read_bytes(reader, what)?.to_vec(),
+            removals: 0,
         })
+    }
+}
+
+/// Appends a number of removals. Programs before format 11 know none, so 0 takes no byte.
+fn put_removals(removals: u64, out: &mut Vec<u8>) {
+    if removals > 0 {
+        put_u64(removals, out);
+    }
+}
+
+fn read_removals(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
+    match reader.remaining() {
+        0 => Ok(0),
+        _ => reader.varint("removals"),
     }
 }
 
@@ -208,11 +236,13 @@ impl TierChange {
         }
         put_u64(self.removed.len() as u64, out);
         out.extend(self.removed.as_flattened());
+        let removals = self.added.iter().map(|file| file.removals).min();
+        put_removals(removals.unwrap_or(0), out);
     }
 
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let what = "change of tiers";
-        Ok(Self {
+        let mut change = Self {
             after: Version(reader.varint(what)?),
             boundary: Version(reader.varint(what)?),
             leaves: reader.varint(what)?,
@@ -222,7 +252,12 @@ impl TierChange {
             removed: (0..reader.count(32, what)?)
                 .map(|_| reader.array(what))
                 .collect::<Result<_, _>>()?,
-        })
+        };
+        let removals = read_removals(reader)?;
+        for file in &mut change.added {
+            file.removals = removals;
+        }
+        Ok(change)
     }
 }
 
@@ -251,9 +286,10 @@ impl Tiers {
         let prefix = cold_file_prefix();
         let mut rows = store.scan(Family::Meta, &prefix, &prefix_end(&prefix), false)?;
         while rows.valid() {
-            tiers
-                .files
-                .push(Arc::new(ColdFile::decode(&mut Reader::new(rows.value()))?));
+            let mut reader = Reader::new(rows.value());
+            let mut file = ColdFile::decode(&mut reader)?;
+            file.removals = read_removals(&mut reader)?;
+            tiers.files.push(Arc::new(file));
             rows.next();
         }
         rows.status()?;
@@ -293,6 +329,7 @@ impl Tiers {
         for file in change.added {
             value.clear();
             file.encode(&mut value);
+            put_removals(file.removals, &mut value);
             batch.put(Family::Meta, &cold_file_key(&file.sha256), &value);
             self.files.push(Arc::new(file));
         }

@@ -17,6 +17,8 @@ pub mod conformance;
 mod directories;
 mod memory;
 #[cfg(feature = "rocks")]
+mod purge;
+#[cfg(feature = "rocks")]
 mod rocks;
 #[cfg(feature = "rocks")]
 mod sorted_batch;
@@ -30,6 +32,8 @@ use std::sync::Arc;
 
 pub use self::directories::{create_durably, own_files, sync_directory};
 pub use self::memory::MemoryStore;
+#[cfg(feature = "rocks")]
+pub use self::purge::OldFiles;
 #[cfg(feature = "rocks")]
 pub use self::rocks::RocksOptions;
 #[cfg(feature = "rocks")]
@@ -373,6 +377,12 @@ pub trait OrderedStore: Send + Sync {
 
     /// Rewrites a family in full, dropping what is deleted and compressing for keeps.
     fn compact(&self, family: Family) -> Result<(), StoreError>;
+
+    /// Rewrites some families, so that no file of the store has a row of theirs that was overwritten or deleted before. Returns
+    /// whether that is so. It is not if `go_on` ends the work, or a cursor still holds an old file.
+    fn purge(&self, _families: &[Family], _go_on: &dyn Fn() -> bool) -> Result<bool, StoreError> {
+        self.flush().map(|()| true)
+    }
 
     /// Roughly how many bytes the rows of a range take on disk; 0 for what is only in memory.
     fn approximate_size(

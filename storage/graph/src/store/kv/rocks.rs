@@ -15,6 +15,7 @@ use rocksdb::{
     WriteBufferManager, WriteOptions, properties,
 };
 
+use super::purge::{MANIFEST_BYTES_MIN, OldFiles};
 use super::table::{Compression, Refusal, TableWriter};
 use super::write_behind::WriteBehind;
 use super::{
@@ -122,6 +123,7 @@ impl RocksStore {
         // At most 16 files are read on opening, for which the library would start some 200 threads.
         database.set_max_file_opening_threads(1);
         database.set_manifest_preallocation_size(MANIFEST_STEP_BYTES);
+        database.set_max_manifest_file_size(MANIFEST_BYTES_MIN);
         database.set_max_background_jobs(2);
         database.set_keep_log_file_num(2);
         database.set_max_log_file_size(INFO_LOG_BYTES_MAX);
@@ -438,6 +440,39 @@ impl OrderedStore for RocksStore {
         self.db
             .compact_range_cf_opt(self.family(family), None::<&[u8]>, None::<&[u8]>, &options);
         Ok(())
+    }
+
+    fn purge(&self, families: &[Family], go_on: &dyn Fn() -> bool) -> Result<bool, StoreError> {
+        let failed = |error| self.error(error);
+        self.flush()?;
+        // A cursor may hold a file that an earlier compaction has replaced.
+        let mut old = OldFiles::default();
+        old.add(&self.path, "sst")
+            .map_err(|error| self.io_error(&self.path, &error))?;
+        let mut spared = self.db.live_files().map_err(failed)?;
+        spared.retain(|file| {
+            families
+                .iter()
+                .all(|it| it.name() != file.column_family_name)
+        });
+        old.spare(|path| {
+            let mut names = spared.iter().map(|file| file.name.trim_start_matches('/'));
+            names.any(|name| path.ends_with(name))
+        });
+        for &family in families {
+            if !go_on() {
+                return Ok(false);
+            }
+            old.rewrite(&self.db, family.name(), self.family(family))
+                .map_err(failed)?;
+        }
+        let meta = self.family(Family::Meta);
+        old.replace_manifest(&self.db, meta).map_err(failed)?;
+        old.rewrite(&self.db, Family::Meta.name(), meta)
+            .map_err(failed)?;
+        // A full disk shows here.
+        self.flush()?;
+        Ok(old.are_gone())
     }
 
     fn approximate_size(

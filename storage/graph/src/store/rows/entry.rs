@@ -8,6 +8,9 @@
 //! statement 3 ‖ id(16)         → leaf, public part (length before), private part
 //! deletion  4 ‖ version(6) ‖ element(9) → source, activity, purpose (length before each)
 //! leaf      5 ‖ leaf(8)        → 0 ‖ the entry  |  1 ‖ the ids(16) of the statements from that leaf on
+//! salt      6 ‖ version(6)     → the salt of the commit, or nothing if its properties have their own
+//! salts     7 ‖ version(6) ‖ element(9) → (key salt(32))…
+//! timeline  8 ‖ version(6) ‖ element(9) → the salt of a redacted timeline
 //! touched   := tokens, schema changes, nodes, relationships, each a count and then
 //!              token: kind(1) id    schema change: index id, dropped(1)    id - id before
 //! ```
@@ -29,6 +32,41 @@ const TIME: u8 = 2;
 const STATEMENT: u8 = 3;
 const DELETION: u8 = 4;
 const LEAF: u8 = 5;
+const COMMIT_SALT: u8 = 6;
+const PROPERTY_SALTS: u8 = 7;
+const TIMELINE_SALT: u8 = 8;
+
+fn versioned(tag: u8, version: Version, rest: &[u8]) -> Key {
+    let mut key = Key::from(&[tag]);
+    key.extend_from_slice_copy(&version_bytes(version));
+    key.extend_from_slice_copy(rest);
+    key
+}
+
+/// Key of the [salt](crate::redaction) of a commit.
+#[must_use]
+pub fn commit_salt_key(version: Version) -> Key {
+    versioned(COMMIT_SALT, version, &[])
+}
+
+/// Key of the salts of the properties that a commit has given to an element.
+#[must_use]
+pub fn property_salts_key(version: Version, element: ElementId) -> Key {
+    versioned(PROPERTY_SALTS, version, &element_key(element))
+}
+
+/// Key of the salt of a redacted timeline.
+#[must_use]
+pub fn timeline_salt_key(version: Version, element: ElementId) -> Key {
+    versioned(TIMELINE_SALT, version, &element_key(element))
+}
+
+/// The ranges of the rows that only the effects of commits before a version need.
+#[must_use]
+pub fn ranges_before(version: Version) -> [[Key; 2]; 4] {
+    [DELETION, COMMIT_SALT, PROPERTY_SALTS, TIMELINE_SALT]
+        .map(|tag| [Version(0), version].map(|version| versioned(tag, version, &[])))
+}
 
 /// Key of the row of a commit.
 #[must_use]
@@ -67,20 +105,10 @@ pub fn read_statement_key(key: &[u8]) -> Result<[u8; 16], DecodeError> {
     Reader::at(key, 1).array("id of a statement")
 }
 
-/// The common start of the keys of the deletions of a commit.
-#[must_use]
-pub fn deletions_prefix(version: Version) -> Key {
-    let mut key = Key::from(&[DELETION]);
-    key.extend_from_slice_copy(&version_bytes(version));
-    key
-}
-
 /// Key of the row that says where the deletion of an element comes from.
 #[must_use]
 pub fn deletion_key(version: Version, element: ElementId) -> Key {
-    let mut key = deletions_prefix(version);
-    key.extend_from_slice_copy(&element_key(element));
-    key
+    versioned(DELETION, version, &element_key(element))
 }
 
 /// Key of the row that says what a leaf of the ledger is.

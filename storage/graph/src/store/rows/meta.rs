@@ -4,7 +4,7 @@
 //! 0                                  → applied: log index, version, time, leaves, flags(1)
 //!                                      [leadership, number of the entry in it]
 //! 1                                  → store format
-//! 2                                  → identity: id(16) incarnation created salt key(32) segment
+//! 2                                  → identity: id(16) incarnation created salt key(32) segment [1: the key is destroyed]
 //! 3 ‖ token kind(1) ‖ id(4)          → created name
 //! 4 ‖ index(4)                       → only in format 1: see [`crate::store::migration`]
 //! 5 ‖ statistic(1) ‖ id(4) ‖ version(6) → count
@@ -26,11 +26,17 @@
 //! 21                                 → boundary, cold leaves      see [`crate::cold`]
 //! 22 ‖ sha256(32)                    → a cold file
 //! 23                                 → the boundary up to which this member has removed rows
+//! 24 ‖ id                            → a legal hold
+//! 25 ‖ version(6)                    → a redaction                see [`crate::redaction`]
+//! 26 ‖ receipt(16)                   → what is left of an opening that was erased
+//! 27 ‖ id                            → nothing: an erasure after which all openings were examined
+//! 28                                 → the number of removals, and the log index of the last
+//! 29                                 → the number of removals that this member has scrubbed
 //! ```
 
 use std::sync::Arc;
 
-use retrograph_ledger::TileId;
+use retrograph_ledger::{TileId, sha256};
 use smallvec::SmallVec;
 
 use super::{Key, put_bytes, read_bytes, read_text, version_bytes};
@@ -70,8 +76,11 @@ pub const ALIAS_FORMAT: u32 = 10;
 /// The format of a graph `system` that grants a separate duty, or has an offer whose secret is kept outside of it.
 pub const GUARD_FORMAT: u32 = 11;
 
+/// The format of a graph that has a [redaction](crate::redaction).
+pub const REDACTION_FORMAT: u32 = 11;
+
 /// The newest store format that this program reads.
-pub const NEWEST_FORMAT: u32 = GUARD_FORMAT;
+pub const NEWEST_FORMAT: u32 = REDACTION_FORMAT;
 
 /// Key of the applied position.
 pub const APPLIED_KEY: [u8; 1] = [0];
@@ -95,6 +104,8 @@ const TIMED_BLOCK: u8 = 18;
 const BACKDATED: u8 = 19;
 const INCARNATION: u8 = 20;
 const COLD_FILE: u8 = 22;
+const ERASED_OPENING: u8 = 26;
+const EXAMINED: u8 = 27;
 
 /// Key of the incarnation entry that is a leaf of the ledger. The value is its whole entry.
 #[must_use]
@@ -119,6 +130,31 @@ pub const MOVED_KEY: [u8; 1] = [23];
 
 /// The common start of the keys of legal holds.
 pub const HOLDS_PREFIX: [u8; 1] = [24];
+
+/// The common start of the keys of redactions.
+pub const REDACTIONS_PREFIX: [u8; 1] = [25];
+/// Key of the number of removals.
+pub const REMOVALS_KEY: [u8; 1] = [28];
+/// Key of the number of removals that are scrubbed.
+pub const SCRUBBED_KEY: [u8; 1] = [29];
+
+/// Key of the redaction that is the commit of a version.
+#[must_use]
+pub fn redaction_key(version: Version) -> Key {
+    tagged(REDACTIONS_PREFIX[0], &[&version_bytes(version)])
+}
+
+/// Key of what is left of the opening of a receipt.
+#[must_use]
+pub fn erased_opening_key(id: &[u8; 16]) -> Key {
+    tagged(ERASED_OPENING, &[id])
+}
+
+/// Key of the row which says that all openings were examined for an erasure.
+#[must_use]
+pub fn examined_key(erasure: &str) -> Key {
+    tagged(EXAMINED, &[erasure.as_bytes()])
+}
 
 /// The common start of the keys of cold files.
 #[must_use]
@@ -248,6 +284,26 @@ pub fn read_format(bytes: &[u8]) -> Result<u32, DecodeError> {
     super::read_u32(&mut Reader::new(bytes), "store format")
 }
 
+/// The first salt key of a graph, which its copies inherit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FirstKey {
+    /// The key.
+    Kept([u8; 32]),
+    /// A redaction has destroyed it. This is the [family](Identity::family) that it gave.
+    Destroyed([u8; 32]),
+}
+
+impl FirstKey {
+    /// The key, unless it is destroyed.
+    #[must_use]
+    pub const fn kept(self) -> Option<[u8; 32]> {
+        match self {
+            Self::Kept(key) => Some(key),
+            Self::Destroyed(_) => None,
+        }
+    }
+}
+
 /// Who the graph is. The first entry of its log sets it; a copy gets another id, and an incarnation entry another incarnation.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Identity {
@@ -258,7 +314,7 @@ pub struct Identity {
     /// When it was made.
     pub created: SystemTime,
     /// The key of the salts in effect hashes, up to the first [incarnation entry](crate::log::incarnation).
-    pub salt_key: [u8; 32],
+    pub salt_key: FirstKey,
     /// A closed segment of at most this many rows is never sealed.
     pub segment_rows_min: u32,
 }
@@ -275,23 +331,49 @@ impl std::fmt::Debug for Identity {
 }
 
 impl Identity {
+    /// What a graph has in common with its forks and restored copies, and with no other graph.
+    #[must_use]
+    pub fn family(&self) -> [u8; 32] {
+        match self.salt_key {
+            FirstKey::Kept(key) => sha256(&[&b"retrograph key domain"[..], &key].concat()).0,
+            FirstKey::Destroyed(family) => family,
+        }
+    }
+
+    /// The same identity after the destruction of its key.
+    #[must_use]
+    pub fn without_key(&self) -> Self {
+        Self {
+            salt_key: FirstKey::Destroyed(self.family()),
+            ..self.clone()
+        }
+    }
+
     /// Appends the bytes of the row.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.graph);
         put_u64(self.incarnation, out);
         put_i64(self.created.0, out);
-        out.extend_from_slice(&self.salt_key);
+        let (FirstKey::Kept(bytes) | FirstKey::Destroyed(bytes)) = &self.salt_key;
+        out.extend_from_slice(bytes);
         put_u64(u64::from(self.segment_rows_min), out);
+        out.extend(self.salt_key.kept().is_none().then_some(1));
     }
 
     /// Reads the bytes of the row.
     pub fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let (graph, incarnation) = (reader.array("graph id")?, reader.varint("incarnation")?);
+        let (created, bytes) = (reader.signed("created")?, reader.array("salt key")?);
+        let segment_rows_min = reader.varint_u32("segment rows")?;
         Ok(Self {
-            graph: reader.array("graph id")?,
-            incarnation: reader.varint("incarnation")?,
-            created: SystemTime(reader.signed("created")?),
-            salt_key: reader.array("salt key")?,
-            segment_rows_min: reader.varint_u32("segment rows")?,
+            graph,
+            incarnation,
+            created: SystemTime(created),
+            salt_key: match reader.remaining() > 0 && reader.flag("state of the salt key")? {
+                true => FirstKey::Destroyed(bytes),
+                false => FirstKey::Kept(bytes),
+            },
+            segment_rows_min,
         })
     }
 }
@@ -383,6 +465,14 @@ impl Statistic {
             Self::Index(id) => (4, id.0),
             Self::Texts(id, field) => (TEXTS + field % FIELDS_MAX, id.0),
             Self::TextLength(id, field) => (TEXT_LENGTH + field % FIELDS_MAX, id.0),
+        }
+    }
+
+    /// The index whose rows it counts, if it is about one.
+    pub(crate) const fn index(self) -> Option<IndexId> {
+        match self {
+            Self::Index(id) | Self::Texts(id, _) | Self::TextLength(id, _) => Some(id),
+            _ => None,
         }
     }
 
@@ -688,7 +778,7 @@ mod tests {
             graph: [7; 16],
             incarnation: 1,
             created: SystemTime(5),
-            salt_key: [8; 32],
+            salt_key: FirstKey::Kept([8; 32]),
             segment_rows_min: 64,
         };
         let mut bytes = Vec::new();

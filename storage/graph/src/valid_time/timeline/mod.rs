@@ -19,6 +19,7 @@ mod instants;
 mod steps;
 
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::fmt;
 use std::sync::Arc;
 
@@ -31,7 +32,7 @@ pub(crate) use self::steps::Steps;
 use crate::ids::{KeyId, SystemTime};
 use crate::log::provenance::PROVENANCE_KEY;
 use crate::store::encoding::DecodeError;
-use crate::store::encoding::record::{ElementState, Properties, RecordRef};
+use crate::store::encoding::record::{ElementState, Properties, RecordRef, set_property};
 use crate::value::Value;
 use crate::value::temporal::DateTime;
 
@@ -240,6 +241,33 @@ pub(crate) fn timeline_of(period: Period) -> Value {
     let mut steps = Steps::always(Content::Absent);
     steps.change(period, |_| Content::OfRecord);
     Value::Bytes(encode((&steps, Content::put), (None, Content::put)))
+}
+
+/// A stored state in which `change` has changed the properties of every valid time; `None` if it has changed none. The state keeps
+/// its keys, and `change` says whether it has changed anything.
+pub(crate) fn rewritten(
+    state: &ElementState,
+    change: impl Fn(&mut Properties) -> bool,
+) -> Result<Option<ElementState>, DecodeError> {
+    let (mut properties, has_changed_timeline) = (state.properties().to_vec(), Cell::new(false));
+    let is_changed = change(&mut properties);
+    if state.has_timeline() {
+        let (timeline, main) = (Timeline::of(state)?, shown(&properties));
+        let changed = |held: &Held| {
+            let mut properties = held.as_ref()?.to_vec();
+            has_changed_timeline.update(|so_far| so_far | change(&mut properties));
+            Some(Arc::new(properties))
+        };
+        let timeline = Timeline {
+            ahead: timeline.ahead.map(changed),
+            known: timeline.known.map(|said| said.as_ref().map(changed)),
+        };
+        if has_changed_timeline.get() {
+            let bytes = Value::Bytes(timeline.bytes(main));
+            set_property(&mut properties, TIMELINE_KEY, bytes);
+        }
+    }
+    Ok((is_changed || has_changed_timeline.get()).then(|| state.with(properties)))
 }
 
 /// Properties without those that have no name, which no query may see.

@@ -180,7 +180,7 @@ impl GraphRead {
     }
 
     /// Whether the caller sees an element at some version from `first` up to the view.
-    fn shows_since(&self, element: ElementId, first: Version) -> Result<bool> {
+    pub(super) fn shows_since(&self, element: ElementId, first: Version) -> Result<bool> {
         match self.history_of(element)? {
             History::Stored(_) => Ok(true),
             History::Visible(history) => history.is_there_within(first, self.version()),
@@ -381,7 +381,9 @@ impl GraphRead {
         // These tell of all effects, also of hidden ones.
         record.header.effect_count = 0;
         record.header.effects_root = Default::default();
-        Ok((record.changes_schema || !record.touched.is_empty()).then_some(record))
+        let is_redaction = self.raw.redactions().at(version).is_some();
+        let has_erased = is_redaction && !self.at(version)?.erased_by_commit()?.is_empty();
+        Ok((record.changes_schema || has_erased || !record.touched.is_empty()).then_some(record))
     }
 
     /// Whether a commit may have shown or hidden a node that existed before and after it.

@@ -173,10 +173,10 @@ impl Mask {
             return Ok(());
         }
         if raw.written_in(T::SPACE).is_none() {
-            return evaluate(raw, predicate, ids, kept);
+            return evaluate(raw, (predicate, false), ids, kept);
         }
         let mut holds = Kept::from(&*kept);
-        evaluate(&raw.below(Sequence(0)), predicate, ids, &mut holds)?;
+        evaluate(&raw.below(Sequence(0)), (predicate, false), ids, &mut holds)?;
         for ((id, is_kept), holds) in ids.iter().zip(kept).zip(holds) {
             *is_kept = holds || (*is_kept && raw.is_created_here((*id).into()));
         }
@@ -273,10 +273,10 @@ fn stored_ends(raw: &RawRead, id: RelationshipId) -> Result<Option<[NodeId; 2]>>
     Ok(ends.map(|(_, start, end)| [start, end]))
 }
 
-/// Evaluates a predicate column by column.
+/// Evaluates a predicate column by column, as [`Resolved::holds_if`] does.
 fn evaluate<T: Id>(
     raw: &RawRead,
-    predicate: &Resolved,
+    (predicate, unknown): (&Resolved, bool),
     ids: &[T],
     kept: &mut [bool],
 ) -> Result<()> {
@@ -299,23 +299,23 @@ fn evaluate<T: Id>(
         }
         Resolved::Label(_) | Resolved::Type(_) => T::keep_named(raw, predicate, ids, kept)?,
         Resolved::Property(key, test) => match ids {
-            [only] => kept[0] = passes(test, &raw.property((*only).into(), *key)?)?,
+            [only] => kept[0] = passes(test, &raw.property((*only).into(), *key)?, unknown)?,
             _ => {
                 let mut column = Column::default();
                 T::column(raw, ids, *key, &mut column)?;
                 for (row, is_kept) in kept.iter_mut().enumerate().filter(|(_, it)| **it) {
-                    *is_kept = passes(test, &column.get(row))?;
+                    *is_kept = passes(test, &column.get(row), unknown)?;
                 }
             }
         },
-        Resolved::Not(inner) => refute(inner, kept)?,
-        Resolved::Earlier(inner) => evaluate(raw, inner, ids, kept)?,
+        Resolved::Not(inner) => refute((inner, !unknown), kept)?,
+        Resolved::Earlier(inner) => evaluate(raw, (inner, unknown), ids, kept)?,
         Resolved::Joined {
             is_any: false,
             parts,
         } => {
             for part in parts {
-                evaluate(raw, part, ids, kept)?;
+                evaluate(raw, (part, unknown), ids, kept)?;
             }
         }
         Resolved::Joined {
@@ -324,7 +324,7 @@ fn evaluate<T: Id>(
         } => {
             let mut refuted = Kept::from(&*kept);
             for part in parts {
-                refute(part, &mut refuted)?;
+                refute((part, unknown), &mut refuted)?;
             }
             kept.iter_mut()
                 .zip(refuted)
@@ -367,7 +367,7 @@ impl Attributes for Latest {
         self.state.value(key)
     }
 
-    fn meets_earlier(&self, predicate: &Resolved) -> Result<bool> {
-        predicate.holds(self.earlier.as_ref().unwrap_or(&self.state))
+    fn meets_earlier(&self, predicate: &Resolved, unknown: bool) -> Result<bool> {
+        predicate.holds_if(self.earlier.as_ref().unwrap_or(&self.state), unknown)
     }
 }

@@ -1,12 +1,15 @@
-//! Opens the sealed values of [personal properties](crate::personal), after the policy has let the caller see them.
+//! Opens the sealed values of [personal properties](crate::personal), after the policy has let the caller see them. The
+//! markers of [redactions](crate::redaction) open to null.
 
 use std::sync::Arc;
 
 use super::{GraphRead, Keys};
-use crate::ids::{ElementId, IndexId, KeyId};
+use crate::ids::{ElementId, IndexId, KeyId, Version};
 use crate::personal::{Cipher, SubjectTrace};
 use crate::read::elements::Source;
 use crate::read::{Holding, RowsSought, ScanCursor, place};
+use crate::redaction::PastId;
+use crate::schema::catalog::Catalog;
 use crate::schema::index::{RuleDefinition, RuleKind, Target};
 use crate::store::blocks::Space;
 use crate::store::encoding::record::ElementState;
@@ -33,19 +36,64 @@ impl GraphRead {
         self.raw.has_personal
     }
 
-    /// Whether some elements may have sealed values of some properties.
+    /// Whether a stored value may differ from the one that is read.
+    pub(in crate::view) fn has_concealed(&self) -> bool {
+        self.raw.has_concealed()
+    }
+
+    /// What a cache of answers needs in its key beside the version; `None` before the graph's first entry.
+    #[must_use]
+    pub fn past_id(&self) -> Option<PastId> {
+        self.identity().map(|identity| PastId {
+            incarnation: (identity.graph, identity.incarnation),
+            redacted_at: self.raw.redacted_at,
+        })
+    }
+
+    /// The elements that the view's commit has erased, ascending, each with the properties that the caller could see.
+    pub fn erased_by_commit(&self) -> Result<Vec<(ElementId, Vec<KeyId>)>> {
+        let Some(redaction) = self.raw.redactions().at(self.version()) else {
+            return Ok(Vec::new());
+        };
+        let mut erased = Vec::new();
+        for (element, keys) in redaction.erased() {
+            // What is hidden because its condition was erased is not announced.
+            let mut shown = Vec::new();
+            for key in keys {
+                shown.extend(self.shows_ever(element, *key)?.then_some(*key));
+            }
+            if !(self.is_restricted() && shown.is_empty()) {
+                erased.push((element, shown));
+            }
+        }
+        Ok(erased)
+    }
+
+    /// Whether the policy lets the caller see a property of an element, which may have been deleted.
+    fn shows_ever(&self, element: ElementId, key: KeyId) -> Result<bool> {
+        let Some(mask) = &self.mask else {
+            return Ok(true);
+        };
+        let read = mask.rights(place(element).0).read.of(key);
+        Ok(
+            self.shows_since(element, Version(0))?
+                && mask.states(&self.raw, element)?.meet(read)?,
+        )
+    }
+
+    /// Whether some elements may have sealed values or markers for some properties.
     #[inline]
     pub(super) fn may_be_sealed(&self, space: Space, keys: Keys<'_>) -> bool {
-        self.raw.has_personal
-            && self.raw.with_catalog(|catalog| {
-                let mut declared = catalog
-                    .personal_rules()
-                    .filter(|rule| rule.space() == space);
-                declared.any(|rule| match keys {
-                    Keys::These(keys) => keys.contains(&rule.keys[0]),
-                    Keys::All => true,
-                })
-            })
+        let is_read = |key: &KeyId| match keys {
+            Keys::These(keys) => keys.contains(key),
+            Keys::All => true,
+        };
+        let is_declared = |catalog: &Catalog| {
+            let mut rules = catalog.personal_rules();
+            rules.any(|rule| rule.space() == space && is_read(&rule.keys[0]))
+        };
+        (self.raw.has_personal && self.raw.with_catalog(is_declared))
+            || self.raw.redactions().marks(space, is_read)
     }
 
     fn cipher(&self) -> Cipher<'_> {
@@ -57,14 +105,14 @@ impl GraphRead {
 
     #[inline]
     pub(super) fn open(&self, key: KeyId, value: Value) -> Result<Value> {
-        match self.raw.has_personal {
-            true => self.cipher().open(key, value),
-            false => Ok(value),
+        match value {
+            Value::Sealed(_) => self.cipher().open(key, value),
+            value => Ok(value),
         }
     }
 
     pub(in crate::view) fn open_state(&self, state: &mut ElementState) -> Result<()> {
-        match self.raw.has_personal {
+        match self.has_concealed() {
             true => self.cipher().open_all(state.properties_mut()),
             false => Ok(()),
         }
@@ -72,7 +120,7 @@ impl GraphRead {
 
     #[inline]
     pub(super) fn open_source(&self, source: &mut Source) -> Result<()> {
-        if !self.raw.has_personal {
+        if !self.has_concealed() {
             return Ok(());
         }
         let mut properties = source.properties()?;
@@ -105,7 +153,7 @@ impl GraphRead {
     }
 
     pub(super) fn open_holdings(&self, mut holdings: Vec<Holding>) -> Result<Vec<Holding>> {
-        for holding in holdings.iter_mut().filter(|_| self.raw.has_personal) {
+        for holding in holdings.iter_mut().filter(|_| self.has_concealed()) {
             self.cipher().open_all(&mut holding.properties)?;
         }
         Ok(holdings)
