@@ -209,6 +209,8 @@ pub struct ImportProgress {
     pub deleted: u64,
     /// Changes rejected, in earlier runs of the job too.
     pub rejects: u64,
+    /// Changes skipped, because they concern an erased subject.
+    pub suppressed: u64,
     /// Commits made.
     pub commits: u64,
     /// Changes that an earlier run had consumed.
@@ -236,6 +238,7 @@ impl From<v1::ImportProgress> for ImportProgress {
             updated: told.updated,
             deleted: told.deleted,
             rejects: told.rejects,
+            suppressed: told.suppressed,
             commits: told.commits,
             changes_resumed: told.changes_resumed,
             nodes_removed: told.nodes_removed,
@@ -256,6 +259,7 @@ impl ImportProgress {
         self.schema_created += before.schema_created;
         self.updated += before.updated;
         self.deleted += before.deleted;
+        self.suppressed += before.suppressed;
         self.commits += before.commits;
         self.nodes_removed += before.nodes_removed;
         self.relationships_removed += before.relationships_removed;

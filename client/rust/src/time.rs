@@ -93,6 +93,8 @@ pub struct ElementChange {
     pub before: Option<Element>,
     /// How it is; nothing if it exists no more.
     pub after: Option<Element>,
+    /// If the commit is an erasure of the element: the properties that are gone from all its versions.
+    pub erased: Option<Vec<String>>,
 }
 
 /// A state of an element.
@@ -129,6 +131,7 @@ impl ElementChange {
             element_id: change.element_id,
             before: change.before.map(Element::new).transpose()?,
             after: change.after.map(Element::new).transpose()?,
+            erased: change.is_erased.then_some(change.erased_properties),
         })
     }
 }

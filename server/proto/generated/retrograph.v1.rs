@@ -2582,6 +2582,12 @@ pub struct ElementChange {
     /// How it is after; absent if it does not exist any more.
     #[prost(message, optional, tag = "3")]
     pub after: ::core::option::Option<Element>,
+    /// Only in the change feed: whether the commit has erased the element, so that copies have to forget its properties.
+    #[prost(bool, tag = "4")]
+    pub is_erased: bool,
+    /// The names of those properties. They are gone from all versions.
+    #[prost(string, repeated, tag = "5")]
+    pub erased_properties: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Asks what differs between two states.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -7435,6 +7441,9 @@ pub struct ImportProgress {
     /// The whole.
     #[prost(uint64, tag = "14")]
     pub total: u64,
+    /// Changes that were skipped, because they concern an erased subject.
+    #[prost(uint64, tag = "15")]
+    pub suppressed: u64,
 }
 /// A change that was not loaded.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -108,6 +108,7 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
             ErrorCode::Forbidden
         }
         GraphError::Keyring(_) => ErrorCode::ProcedureCallFailed,
+        GraphError::Suppressed => ErrorCode::ConstraintViolated,
         GraphError::Encode(_) => ErrorCode::TypeError,
         GraphError::NotLeading { .. } => ErrorCode::NotLeading,
         GraphError::Store(StoreError::Cold(ColdError::Unreachable { .. })) => {

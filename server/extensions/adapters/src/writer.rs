@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use retrograph_cypher::split_statements;
 use retrograph_errors::ErrorCode;
+use retrograph_graph::redaction::{REFUSES_ERASED, SUPPRESSED};
 use retrograph_graph::value::{Map, Value};
 use retrograph_ingest::{Place, Reject, json};
 
@@ -61,6 +62,8 @@ pub struct Tally {
     pub with_gaps: u64,
     /// The same because it is not known that the tap has sent them to their end.
     pub uncertain_ends: u64,
+    /// The records that were skipped, because they concern an erased subject.
+    pub suppressed: u64,
     /// The version before the run.
     pub first_version: u64,
     /// The version after it.
@@ -270,6 +273,9 @@ impl<'w> Writer<'w> {
         match (applied, records) {
             (Ok(()), _) => self.tally.deleted += if is_deletion { records.len() as u64 } else { 0 },
             (Err(refusal), _) if !is_of_records(&refusal) => return Err(refusal.into()),
+            (Err(refusal), [_]) if refusal.message.contains(SUPPRESSED) => {
+                self.tally.suppressed += 1
+            }
             (Err(refusal), [only]) => {
                 let text = json::write(&Value::Map(Arc::clone(&only.fields))).to_string();
                 self.reject(
@@ -318,6 +324,7 @@ impl<'w> Writer<'w> {
             ("records".into(), Value::List(records.collect())),
             ("source".into(), Value::string(format!("{feed}:"))),
             ("stream".into(), mapping.stream.as_str().into()),
+            (REFUSES_ERASED.into(), Value::Bool(true)),
         ]);
         self.target.run(&mapping.stream, statement, parameters)
     }

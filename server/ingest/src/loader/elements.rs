@@ -99,14 +99,20 @@ impl Loader<'_> {
     }
 
     fn change_node(&mut self, batch: &mut Batch<'_>, item: ItemRef<'_>) -> Result<(), BatchError> {
-        match (item.mode(), self.node_to_change(item)?) {
+        let found = self.node_to_change(item)?;
+        if item.mode() != Mode::Delete && self.skips_erased(batch, found.map(Into::into)) {
+            return Ok(());
+        }
+        match (item.mode(), found) {
             (Mode::Merge, None) if let Some(label) = self.unsearched_label(item)? => {
                 Err(BatchError::Rejected(format!(
                     "the graph had {label} nodes before this job, and their ids are not known; say which property has them, as in --existing {label}.id"
                 )))
             }
             (Mode::Create, _) | (Mode::Merge | Mode::Put, None) => {
-                let node = batch.create_node(item.labels(), item.properties())?;
+                let Some(node) = self.create_unless_erased(batch, item)? else {
+                    return Ok(());
+                };
                 self.report.nodes_created += 1;
                 for key in item.ids() {
                     self.ids.insert(key, node);
@@ -135,6 +141,7 @@ impl Loader<'_> {
                 }
                 batch.delete_node(node)
             }
+            (_, None) if self.skips_missing(item.ids()) => Ok(()),
             (_, None) => Err(BatchError::Rejected(match item.ids().next() {
                 Some(key) => format!("there is no node {key}"),
                 None => "a node without an id".to_owned(),
@@ -202,6 +209,9 @@ impl Loader<'_> {
         }
         let may_wait = matches!(mode, Mode::Create | Mode::Merge | Mode::Put);
         let [start, end] = item.ends();
+        if self.skips_missing([start, end]) {
+            return Ok(());
+        }
         let start = self.end(batch, start, may_wait)?;
         let end = self.end(batch, end, may_wait)?;
         if !matches!(mode, Mode::Create | Mode::Put) {
@@ -214,6 +224,12 @@ impl Loader<'_> {
             return Err(BatchError::Rejected(format!(
                 "there is no relationship {type_name} between these nodes"
             )));
+        }
+        if self.skips_erased(batch, [start, end].map(Into::into)) {
+            if key.is_some() {
+                batch.relationships.push(None);
+            }
+            return Ok(());
         }
         let made = batch.create_relationship(type_name, [start, end], item, key.is_some())?;
         self.report.relationships_created += 1;
@@ -232,6 +248,8 @@ impl Loader<'_> {
         let (count, mode) = (found.len() as u64, item.mode());
         if mode == Mode::Delete {
             self.report.deleted += count;
+        } else if self.skips_erased(batch, found.iter().map(|it| (*it).into())) {
+            return Ok(());
         } else {
             self.report.updated += count;
         }

@@ -18,6 +18,7 @@
 //! | `resume.rs` | going over what earlier runs consumed |
 //! | `late.rs` | relationships that stand before their nodes |
 //! | `schema.rs` | constraints and indexes |
+//! | `suppression.rs` | skipping what was erased |
 //! | `removal.rs` | removing what a job had loaded |
 
 mod batches;
@@ -28,8 +29,9 @@ mod late;
 mod removal;
 mod resume;
 mod schema;
+mod suppression;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
@@ -155,6 +157,8 @@ pub struct LoadReport {
     pub deleted: u64,
     /// Events that could not be loaded, in earlier runs of the job too.
     pub rejects: u64,
+    /// Events that were skipped, because they concern an erased subject.
+    pub suppressed: u64,
     /// Commits made.
     pub commits: u64,
     /// Events that an earlier run of the job had consumed.
@@ -211,6 +215,7 @@ pub fn load(
         ids: KnownNodes::default(),
         existing_found: Vec::new(),
         relationships: HashMap::new(),
+        skipped: HashSet::new(),
         digest: Digest::default(),
         salt: OnceLock::new(),
         report: LoadReport::default(),
@@ -273,6 +278,8 @@ struct Loader<'a> {
     had_nodes: HashMap<LabelId, bool>,
     /// Relationships that later events may name.
     relationships: HashMap<ExternalId, RelationshipId>,
+    /// The ids of the nodes that were not made, because they were erased.
+    skipped: HashSet<ExternalId>,
     /// Of the events consumed.
     digest: Digest,
     /// It is taken once, because the checksum goes on covering the rows of a subject who is erased meanwhile.

@@ -12,6 +12,7 @@ mod readings;
 mod resuming;
 mod schema;
 mod support;
+mod suppression;
 mod times;
 
 use std::fs;

@@ -93,6 +93,7 @@ pub fn change(id: &Value, before: &Value, after: &Value) -> Option<v1::ElementCh
         element_id: id.to_string(),
         before: element(id, before),
         after: element(id, after),
+        ..v1::ElementChange::default()
     })
 }
 

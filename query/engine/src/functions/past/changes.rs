@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use retrograph_graph::ids::Version;
+use retrograph_graph::ids::{ElementId, KeyId, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitHeader, GraphRead, TouchedCursor};
 
@@ -27,6 +27,8 @@ struct Open {
     /// The graph before and after it.
     views: [GraphRead; 2],
     touched: TouchedCursor,
+    /// The elements that it has erased and that are still to be told, the last one first, each with the names of the properties.
+    erased: Vec<(ElementId, Value)>,
 }
 
 pub(super) fn changes(
@@ -50,7 +52,8 @@ pub(super) fn changes(
     let (mut columns, mut open) = (Commits::new(host), None);
     if after.is_some() && version <= read.version() {
         if let Some(commit) = read.commit_cursor(version, after)? {
-            open = Some(Open::new(commit, &mut columns, &read, context)?);
+            let begun = open.insert(Open::new(commit, &mut columns, &read, context)?);
+            begun.erased.retain(|(element, _)| Some(*element) > after);
         }
         version = version.next();
     }
@@ -69,9 +72,9 @@ pub(super) fn changes(
                     return Ok(None);
                 };
                 let begun = Open::new(commit, &mut columns, &read, context)?;
-                if begun.touched.is_done() {
+                if begun.is_done() {
                     let nothing = [const { Value::Null }; 5];
-                    return Ok(Some(begun.row(begun.columns.clone(), nothing, true)));
+                    return Ok(Some(begun.row(begun.columns.clone(), nothing, Value::Null)));
                 }
                 open = Some(begun);
             }
@@ -89,41 +92,61 @@ impl Open {
         (context.check)(touched.bytes())?;
         (context.count)(1);
         let before = Version(header.version.0.saturating_sub(1));
+        let views = [read.at(before)?, read.at(header.version)?];
+        let names = |keys: Vec<KeyId>| {
+            let catalog = views[1].catalog();
+            let mut names =
+                Vec::from_iter(keys.into_iter().filter_map(|key| catalog.key_name(key)));
+            names.sort();
+            Value::List(names.into_iter().map(Value::String).collect())
+        };
+        let erased = views[1].erased_by_commit()?.into_iter().rev();
         Ok(Self {
+            erased: erased
+                .map(|(element, keys)| (element, names(keys)))
+                .collect(),
             columns: columns.columns(&header)?,
             commit: recorded_in(RECORDED, &header, context),
-            views: [read.at(before)?, read.at(header.version)?],
+            views,
             touched,
         })
     }
 
+    fn is_done(&self) -> bool {
+        self.touched.is_done() && self.erased.is_empty()
+    }
+
     /// The row of the next element.
     fn next(&mut self, context: &CallContext<'_>) -> Result<Option<Vec<Value>>, QueryError> {
-        let Some(element) = self.touched.take()? else {
+        let touched = self.touched.take()?.map(|element| (element, Value::Null));
+        let Some((element, erased)) = touched.or_else(|| self.erased.pop()) else {
             return Ok(None);
         };
-        let is_last = self.touched.is_done();
         let [mut became, mut before, mut after] = [const { Value::Null }; 3];
         if STATES.iter().any(|column| context.asks_for(*column)) {
             (context.check)(0)?;
             (context.count)(2);
             before = state_if(context.asks_for(STATES[1]), &self.views[0], element)?;
             after = state_if(context.asks_for(STATES[2]), &self.views[1], element)?;
-            became = text(change(&before, &after));
+            became = text(if erased.is_null() {
+                change(&before, &after)
+            } else {
+                "erased"
+            });
         }
         let id = text(element_id(element));
         let change = [text(kind(element)), became, id, before, after];
         let mut columns = self.columns.clone();
-        if asks_for_provenance(context) {
+        if asks_for_provenance(context) && erased.is_null() {
             tell_provenance(&mut columns, &self.views[1], element)?;
         }
-        Ok(Some(self.row(columns, change, is_last)))
+        Ok(Some(self.row(columns, change, erased)))
     }
 
-    fn row(&self, columns: Vec<Value>, change: [Value; 5], is_last: bool) -> Vec<Value> {
+    fn row(&self, columns: Vec<Value>, change: [Value; 5], erased: Value) -> Vec<Value> {
         let mut row = columns;
         row.extend(change);
-        row.extend([Value::Bool(is_last), self.commit.clone()]);
+        row.extend([Value::Bool(self.is_done()), self.commit.clone(), erased]);
         row
     }
 }

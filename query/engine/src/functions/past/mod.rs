@@ -194,10 +194,16 @@ pub(super) fn procedures(host: &Arc<Host>) -> Vec<Procedure> {
             host,
             "graph.changes",
             "The changes of the commits from a version or datetime on, in their order: a row for each element, one \
-             without an element for a commit that touched none. To go on, give the version and the `id` of the last \
-             row.",
+             without an element for a commit that touched none. The commit of an erasure has a row for each of its subjects, in which `erased` \
+             names the properties. To go on, give the version and the `id` of the last row.",
             (&[moment("from"), ("after", Type::String)], 1),
-            &[&COMMIT, &CHANGE, &[("complete", Type::Boolean)], &commit],
+            &[
+                &COMMIT,
+                &CHANGE,
+                &[("complete", Type::Boolean)],
+                &commit,
+                &[("erased", Type::List(Box::new(Type::String)))],
+            ],
             changes::changes,
         ),
     ]

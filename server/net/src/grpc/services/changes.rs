@@ -18,6 +18,7 @@ use retrograph_graph::apply::{ApplyObserver, Change};
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_proto::v1;
+use retrograph_server::Field as _;
 use tokio::sync::watch;
 use tonic::{Response, Status};
 
@@ -40,10 +41,10 @@ const ELEMENTS_MAX: usize = 1_000;
 const PUBLISHING: Duration = Duration::from_millis(1);
 
 /// The columns are alike, but for the states, which are read only if they are asked for.
-const WITH_STATES: &str = "CALL graph.changes($from, $after) YIELD commit, complete, id, before, after \
-                           RETURN commit, complete, id, before, after LIMIT $limit";
-const WITHOUT_STATES: &str = "CALL graph.changes($from, $after) YIELD commit, complete, id \
-                              RETURN commit, complete, id, null AS before, null AS after LIMIT $limit";
+const WITH_STATES: &str = "CALL graph.changes($from, $after) YIELD commit, complete, id, before, after, erased \
+                           RETURN commit, complete, id, before, after, erased LIMIT $limit";
+const WITHOUT_STATES: &str = "CALL graph.changes($from, $after) YIELD commit, complete, id, erased \
+                              RETURN commit, complete, id, null AS before, null AS after, erased LIMIT $limit";
 
 /// What wakes the feeds of a graph, for each graph that has had any.
 #[derive(Default)]
@@ -129,7 +130,7 @@ impl Feed {
         let graph = &reading.target.graph;
         let mut bytes = 0;
         let summary = api.read(&reading, text, &parameters, &mut |row, _| {
-            let [recorded, complete, id, before, after] = row else {
+            let [recorded, complete, id, before, after, erased] = row else {
                 return Err(lost());
             };
             let version = version(recorded);
@@ -147,7 +148,11 @@ impl Feed {
                 messages.push(message);
             }
             let message = messages.last_mut().ok_or_else(lost)?;
-            if let Some(change) = change(id, before, after) {
+            if let Some(mut change) = change(id, before, after) {
+                let names = Vec::<Arc<str>>::from_value(erased);
+                change.is_erased = names.is_some();
+                change.erased_properties =
+                    names.iter().flatten().map(ToString::to_string).collect();
                 bytes += change.encoded_len();
                 message.changes.push(change);
             }

@@ -52,6 +52,7 @@ fn told(report: &LoadReport, progress: Progress) -> v1::ImportProgress {
         updated: report.updated,
         deleted: report.deleted,
         rejects: report.rejects,
+        suppressed: report.suppressed,
         commits: report.commits,
         changes_resumed: report.events_resumed,
         nodes_removed: report.nodes_removed,
