@@ -158,6 +158,8 @@ pub struct Names {
     pub types: Vec<String>,
     pub keys: Vec<String>,
     pub graphs: Vec<String>,
+    /// Whether the graph has personal properties.
+    pub has_personal: bool,
 }
 
 /// What is worth saying about a statement that has run, besides its rows.

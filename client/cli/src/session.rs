@@ -256,6 +256,7 @@ impl Conversation for Session {
         let graphs = self.graphs().unwrap_or_default();
         names.graphs = graphs.into_iter().map(|graph| graph.name).collect();
         if let Some(graph) = self.0.graph() {
+            names.has_personal = graph.has_personal_properties();
             let read = graph.read_latest();
             let labels = read.label_names().into_iter().flatten();
             names.labels = labels.map(|(_, name)| name.to_string()).collect();

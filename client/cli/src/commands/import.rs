@@ -246,6 +246,7 @@ fn print(report: &LoadReport) -> Result<(), Failure> {
         ("constraints and indexes", report.schema_created, false),
         ("elements updated", report.updated, true),
         ("elements deleted", report.deleted, true),
+        ("skipped as erased", report.suppressed, false),
         ("rejects", report.rejects, true),
         ("commits", report.commits, true),
         ("events of an earlier run", report.events_resumed, true),

@@ -76,6 +76,11 @@ pub struct Vocabulary {
 }
 
 impl Vocabulary {
+    /// Whether the graph has personal properties.
+    pub const fn has_personal(&self) -> bool {
+        self.names.has_personal
+    }
+
     /// The names that a conversation knows.
     pub fn of(conversation: &dyn Conversation) -> Self {
         Self {
@@ -205,6 +210,7 @@ mod tests {
         let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
         Vocabulary {
             names: Names {
+                has_personal: false,
                 labels: names(&["Person", "Place", "Account"]),
                 types: names(&["PAID", "OWNS"]),
                 keys: names(&["name", "amount"]),

@@ -153,7 +153,7 @@ impl Shell {
             .build();
         let mut editor: Editor<Assistant, _> = Editor::with_config(config).map_err(unusable)?;
         editor.set_completion_type(rustyline::CompletionType::List);
-        let history = history_file();
+        let mut history = history_file();
         if let Some(path) = &history {
             // There is none before the first shell.
             let _ = editor.load_history(path);
@@ -165,7 +165,12 @@ impl Shell {
         let mut open = String::new();
         loop {
             if open.is_empty() {
-                editor.set_helper(Some(Assistant::new(Vocabulary::of(&*self.session))));
+                let vocabulary = Vocabulary::of(&*self.session);
+                // No erasure reaches the file, so it is written only for those who name it.
+                history.take_if(|_| {
+                    vocabulary.has_personal() && std::env::var_os(HISTORY_VARIABLE).is_none()
+                });
+                editor.set_helper(Some(Assistant::new(vocabulary)));
             }
             let next = match editor.readline(&self.prompt(!open.is_empty())) {
                 Ok(line) => match command::alone(&line) {

@@ -252,6 +252,9 @@ fn tell(tally: &Tally, rejects: &Path) {
         true => "nothing has changed".to_owned(),
         false => format!("version {}", tally.last_version),
     });
+    if tally.suppressed > 0 {
+        parts.push(format!("{} skipped as erased", tally.suppressed));
+    }
     terminal::remark(&parts.join(", "));
     if let Some(place) = &tally.first_repeat {
         terminal::complain(&format!(

@@ -37,7 +37,7 @@ fn share(text: &str) -> Result<f64, &'static str> {
 }
 
 /// How this process reaches a repository. A server uses its own settings.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(next_help_heading = "Repository")]
 pub struct RepositoryArguments {
     /// The file with the key of the repository [default: the setting backup.key_file, else backup.key in the data directory]

@@ -8,6 +8,7 @@ mod repository;
 mod watch;
 
 use std::path::Path;
+use std::sync::Arc;
 
 use retrograph_backup::{Backups, RepositoryKey};
 use retrograph_engine::AsOf;
@@ -229,7 +230,7 @@ pub fn restore(
         (Place::Here(data), Location::Repository(_)) => {
             let database = open(&data)?;
             let backups = Backups::attach(
-                std::sync::Arc::clone(&database),
+                Arc::clone(&database),
                 options(&arguments.repository)?.0,
                 None,
             );
@@ -364,4 +365,10 @@ impl From<retrograph_backup::BackupError> for Failure {
             error => Self::new(chain(&error)),
         }
     }
+}
+
+/// Lets a local database reach its repositories, with the settings of the environment, for as long as the result lives.
+pub fn attach(database: &Arc<Database>) -> Result<Arc<Backups>, Failure> {
+    let (options, _) = options(&RepositoryArguments::default())?;
+    Ok(Backups::attach(Arc::clone(database), options, None))
 }

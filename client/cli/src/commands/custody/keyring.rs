@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_keyring::Keyring;
-use retrograph_server::{Database, restore_keyring};
+use retrograph_server::{Database, move_keyring, restore_keyring};
 
 use super::files::{OpenArguments, open_envelope, public_key, two};
 use super::{Locate, print_rows};
@@ -35,6 +35,12 @@ pub enum KeyringAction {
         after_help = "Example: retrograph keyring restore keys.escrow --key ana.key --key ben.key --data restored"
     )]
     Restore(OpenArguments),
+    /// Keep the keyring of a data directory in another directory from now on, without a server
+    #[command(after_help = "Example: retrograph keyring move /mnt/keyring --data retrograph-data")]
+    Move {
+        /// A directory of this member alone, on a volume of which no snapshots are taken
+        directory: PathBuf,
+    },
     /// Declare that the copy on a former member, or at a former URL, was destroyed by other means
     #[command(after_help = "Example: retrograph keyring write-off 3")]
     WriteOff {
@@ -70,6 +76,15 @@ pub fn run(data: &Path, locate: Locate<'_>, action: &KeyringAction) -> Result<()
             [("copy", copy.as_str().into())],
             listing,
         ),
+        KeyringAction::Move { directory } => {
+            move_keyring(data, directory)?;
+            terminal::remark(&format!(
+                "the keyring of {} is kept in {}",
+                data.display(),
+                directory.display()
+            ));
+            Ok(())
+        }
         KeyringAction::Restore(arguments) => restore(data, arguments),
     }
 }

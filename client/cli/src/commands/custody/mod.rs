@@ -75,7 +75,11 @@ fn list(place: &Place, text: &str, output: Format) -> Result<(), Failure> {
 
 /// The graph `system` of a data directory or of a server.
 enum System {
-    Here(Box<Session>),
+    Here {
+        session: Box<Session>,
+        /// Lets holds and erasures reach the repositories of the directory.
+        _backups: Arc<retrograph_backup::Backups>,
+    },
     There(Box<Remote>),
 }
 
@@ -83,15 +87,34 @@ impl System {
     fn open(place: &Place) -> Result<Self, Failure> {
         let mut system = match place {
             Place::Here(data) => {
-                Self::Here(Box::new(Session::new(session::open(data)?, actor(None))))
+                let database = session::open(data)?;
+                Self::Here {
+                    _backups: super::backup::attach(&database)?,
+                    session: Box::new(Session::new(database, actor(None))),
+                }
             }
             Place::There(server) => Self::There(Box::new(Remote::open(server)?)),
         };
         match &mut system {
-            Self::Here(session) => session.use_graph(SYSTEM)?,
+            Self::Here { session, .. } => session.use_graph(SYSTEM)?,
             Self::There(remote) => remote.use_graph(SYSTEM)?,
         }
         Ok(system)
+    }
+
+    /// Prints the rows of a statement.
+    fn print(&self, text: &str, format: Format) -> Result<(), Failure> {
+        let origin = Origin {
+            script: text,
+            name: "statement",
+        };
+        let mut out = terminal::results();
+        let mut printer = Printer::new(format, &mut out, terminal::width());
+        match self {
+            Self::Here { session, .. } => session.run(text, origin, &mut printer)?,
+            Self::There(remote) => remote.run(text, origin, &mut printer)?,
+        };
+        Ok(printer.finish()?)
     }
 
     /// Runs a statement, and returns its first row with the names of its columns.
@@ -107,7 +130,7 @@ impl System {
             Vec::from_iter(columns.iter().map(|name| format!("`{name}`"))).join(", ")
         );
         let values = match self {
-            Self::Here(session) => {
+            Self::Here { session, .. } => {
                 *session.parameters_mut() = parameters;
                 let mut rows = Collected::default();
                 session.run_to(
@@ -178,6 +201,14 @@ impl Row {
             _ => Err(Failure::new(format!(
                 "the step is done, but the server has returned no {column}"
             ))),
+        }
+    }
+
+    /// The row with only its first columns.
+    fn first(&self, count: usize) -> Self {
+        Self {
+            columns: &self.columns[..count],
+            values: self.values.iter().take(count).cloned().collect(),
         }
     }
 

@@ -61,6 +61,9 @@ pub struct ExportArguments {
     /// Write when in the world each element held, and with which properties (`VALID FROM`), as far as is known
     #[arg(long)]
     pub times: bool,
+    /// Export a graph that has personal properties. The files have their values in plain, out of reach of erasures
+    #[arg(long)]
+    pub unseal: bool,
     /// The file for JSON Lines [default: standard output], or the directory for CSV or Parquet
     #[arg(long, value_name = "PATH", required_if_eq_any([("format", "csv"), ("format", "parquet")]))]
     pub to: Option<PathBuf>,
@@ -102,6 +105,7 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
         None => open_to_look(data)?,
     };
     let graph = database.graph(&arguments.graph)?;
+    check_unsealing(arguments, graph.has_personal_properties())?;
     let read = match arguments.moment.moment() {
         Moment::Now => graph.read_latest(),
         Moment::Version(version) => Graph::read_at(&graph, version)?,
@@ -163,6 +167,19 @@ pub fn run(place: &Place, arguments: &ExportArguments) -> Result<(), Failure> {
     job.map_or(Ok(()), JobFile::finish)
 }
 
+fn check_unsealing(
+    arguments: &ExportArguments,
+    has_personal_properties: bool,
+) -> Result<(), Failure> {
+    match has_personal_properties && !arguments.unseal {
+        true => Err(Failure::new(format!(
+            "graph `{}` has personal properties, and an export holds their values in plain, where no erasure reaches them; ask for that with --unseal",
+            arguments.graph
+        ))),
+        false => Ok(()),
+    }
+}
+
 fn parquet_directory(arguments: &ExportArguments) -> Option<&Path> {
     arguments
         .to
@@ -221,6 +238,7 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
     }
     let connection = Connection::open(server)?;
     let graph = connection.client().graph(&arguments.graph);
+    check_unsealing(arguments, connection.has_personal_properties(&graph))?;
     let moment = match arguments.moment.moment() {
         Moment::Now => connection.wait(graph.latest_version())?.version.into(),
         moment => remote::instant(moment),

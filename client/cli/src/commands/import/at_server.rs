@@ -302,6 +302,7 @@ fn report(progress: &ImportProgress) -> LoadReport {
         updated: progress.updated,
         deleted: progress.deleted,
         rejects: progress.rejects,
+        suppressed: progress.suppressed,
         commits: progress.commits,
         events_resumed: progress.changes_resumed,
         nodes_removed: progress.nodes_removed,

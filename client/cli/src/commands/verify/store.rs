@@ -90,6 +90,18 @@ pub fn verify_store(data: &Path, arguments: &VerifyArguments) -> Result<(), Fail
             terminal::count(found.statements, "statement"),
             terminal::count(found.rows, "index row"),
         ));
+        for redaction in graph
+            .redactions()
+            .iter()
+            .filter(|it| it.extent.removes_values())
+        {
+            terminal::remark(&format!(
+                "{name}: version {} redacts {} for erasure {}, as the ledger says",
+                redaction.version,
+                terminal::count(redaction.erased().count() as u64, "element"),
+                redaction.erasure
+            ));
+        }
         let limits = [
             (without_opening, "receipts whose opening is not kept here"),
             (
@@ -141,10 +153,12 @@ fn replay_rebuilt(
             "history was given up, so it is not built anew but asked as it is".to_owned(),
         )
     } else {
-        let rebuilt = graph.rebuild(
-            (head.size, &head.root),
-            Arc::new(store.map_err(GraphError::from)?),
-        );
+        // A value that was redacted later can be checked only with the leaf of its redaction.
+        let (size, root) = match graph.redactions().is_empty() {
+            true => (head.size, head.root),
+            false => graph.ledger_root(),
+        };
+        let rebuilt = graph.rebuild((size, &root), Arc::new(store.map_err(GraphError::from)?));
         let rebuilt = rebuilt.map_err(|error| {
             Failure::new(format!("{name} cannot be built anew: {}", chain(&error)))
         })?;
