@@ -179,7 +179,7 @@ pub fn run(settings: &Settings, out: &mut dyn Write) -> Result<()> {
     );
     writeln!(
         out,
-        "\nThe first search takes {first_search:.1?}. An erasure is final after {each:.1?}. After {ERASURES} of them, the keyring has {bytes} bytes."
+        "\nThe first search takes {first_search:.1?}. An erasure and its search for related elements take {each:.1?}. After {ERASURES} of them, the keyring has {bytes} bytes."
     )?;
     Ok(())
 }

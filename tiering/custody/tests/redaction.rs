@@ -164,7 +164,10 @@ fn only_the_receipts_that_concern_the_value_lose_their_texts() {
     let site = with_plain_people();
     let receipts = [
         "MATCH (p:Person {id: 1}) RETURN p.name".to_owned(),
-        format!("RETURN '{}' AS quoted", NAME.to_uppercase()),
+        format!(
+            "RETURN '{}' AS quoted",
+            NAME.to_uppercase().replace('K', "\\u004b")
+        ),
         "MATCH (p:Person {id: 2}) RETURN p.name".to_owned(),
         "MATCH (p:Person {id: 2}) WHERE p.city = 'Hamburg' RETURN p.id".to_owned(),
     ]
@@ -244,11 +247,13 @@ fn related_elements_are_reported_and_can_be_included() {
     let site = with_plain_people();
     site.owner("g", &format!("CREATE (:Person {{id: 3, name: '{NAME}', city: 'Kiel'}}), (:Invoice {{to: '{NAME}', total: 5}})"));
     site.owner("g", "MATCH (p:Person {id: 3}) DELETE p");
+    site.owner("g", "MATCH (p:Person {id: 1}) SET p.display = p.name");
     let related = site.request("{properties: ['name'], dryRun: true}", "related");
     for part in [
         "relationships: 1 of the type ORDERED, with address",
         "twins: n:",
         "a value of the subject in to",
+        "a value of the subject in display",
     ] {
         assert!(related.contains(part), "{related}");
     }
@@ -382,6 +387,36 @@ fn a_write_that_asks_for_it_is_refused_if_it_would_bring_the_subject_back() {
     guarded("MATCH (p:Person {id: 1}) DETACH DELETE p").unwrap();
     assert!(is_refused("CREATE (:Person {id: '1'})"));
     guarded("CREATE (:Shop {id: 1})").unwrap();
+}
+
+#[test]
+fn a_subject_that_keeps_no_identifier_is_recognised_by_an_erased_one() {
+    let site = Site::bare();
+    site.owner(
+        "g",
+        "CREATE CONSTRAINT FOR (p:Person) REQUIRE p.email IS UNIQUE",
+    );
+    site.owner(
+        "g",
+        "CREATE (:Person {email: 'kay@example.org'}), (:Guest {name: 'Lee'})",
+    );
+    let erase = |label: &str| {
+        let subject = format!("MATCH (p:{label}) RETURN p");
+        site.user(
+            "root",
+            &format!("CALL erasure.request('g', '{subject}', {{properties: ['*']}}) YIELD related"),
+        )
+    };
+    assert_eq!(erase("Person"), "[]");
+    assert!(erase("Guest").contains("an import can create it again"));
+    let guard = [("retrograph.refusesErased", Value::Bool(true))];
+    let again = site.run(
+        None,
+        "g",
+        "CREATE (:Person {email: 'kay@example.org'})",
+        &guard,
+    );
+    assert!(again.unwrap_err().contains("suppression list"));
 }
 
 #[test]

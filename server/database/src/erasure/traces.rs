@@ -37,7 +37,19 @@ pub struct Traces {
 
 /// A text in the form in which texts are compared: without case, and without the escapes of literals.
 pub(super) fn folded(text: &str) -> String {
-    text.to_lowercase().replace('\\', "")
+    let mut parts = text.split('\\');
+    let mut plain = Vec::from_iter(parts.next().unwrap_or_default().encode_utf16());
+    for part in parts {
+        // The two halves of a character beyond 16 bits have an escape each.
+        let digits = part
+            .strip_prefix('u')
+            .and_then(|rest| rest.split_at_checked(4));
+        let unit =
+            digits.and_then(|(digits, rest)| Some((u16::from_str_radix(digits, 16).ok()?, rest)));
+        plain.extend(unit.map(|(unit, _)| unit));
+        plain.extend(unit.map_or(part, |(_, rest)| rest).encode_utf16());
+    }
+    String::from_utf16_lossy(&plain).to_lowercase()
 }
 
 fn is_whole(text: &str, start: usize, end: usize) -> bool {

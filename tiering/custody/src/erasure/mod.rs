@@ -8,6 +8,7 @@
 
 mod approval;
 pub(crate) mod deferred;
+mod identifiers;
 pub(crate) mod job;
 pub(crate) mod member;
 mod moved;
@@ -301,13 +302,13 @@ fn reached_now(database: &Database, erasure: Erasure) -> Result<Erasure, QueryEr
                 reach::order(&graph, &erasure.id, chosen.collect(), None)?
             }
         };
-        reach::extend(
-            database,
-            (&info, &graph),
-            erasure.clone(),
-            order,
-            &|| Ok(()),
-        )
+        let go_on = || Ok(());
+        let search = related::Search::new(database, &graph, &order.subjects, &go_on)?;
+        let related = search.describe(&order.subjects)?.into_iter();
+        let mut erasure = erasure.clone();
+        let related = BTreeSet::from_iter(related.chain(erasure.related.into_iter().flatten()));
+        erasure.related = Some(related.into_iter().collect());
+        reach::extend(database, (&info, &graph), erasure, order, &go_on)
     };
     // The keys that are known are destroyed in any case.
     Ok(widened().unwrap_or_else(|error| {

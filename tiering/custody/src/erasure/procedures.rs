@@ -128,6 +128,10 @@ pub(super) fn waits_for(
                     Some(Stage::Done) | None => None,
                 });
             }
+            let is_held_up = erasure.stage == Some(Stage::Files) && erasure.remainders.is_some();
+            all.extend(
+                is_held_up.then(|| "after that, any older backups and cold files".to_owned()),
+            );
             let holds = erasure.kept_for.iter().flatten();
             all.extend(holds.map(|hold| {
                 format!(

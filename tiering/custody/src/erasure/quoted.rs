@@ -1,4 +1,5 @@
-//! The records of `system` that quote a value of a subject: the scripts of releases, and the stored answers of private queries.
+//! The records of `system` that quote a value of a subject: the scripts of releases, the keys of privacy models, and the stored
+//! answers of private queries.
 //! They are redacted like the subject itself.
 
 use std::collections::HashSet;
@@ -22,7 +23,7 @@ pub(super) fn order(
     order: &Order,
 ) -> Result<Option<Order>, QueryError> {
     let has_spends = has_records(database, "PrivacySpend");
-    if !(has_spends || has_records(database, "Release")) {
+    if !(has_records(database, "PrivacyDataset") || has_records(database, "Release")) {
         return Ok(None);
     }
     let traces = Traces::of_subjects(graph, &order.subjects)?;
@@ -59,20 +60,32 @@ pub(super) fn order(
         })?;
     }
     let origin = graph.incarnation_entries().first().map(|it| it.parent.0);
-    let dataset = origin
-        .or_else(|| Some(graph.identity()?.graph))
-        .map(hex::encode);
+    let dataset = origin.or_else(|| Some(graph.identity()?.graph));
+    let dataset = Value::string(dataset.map(hex::encode).unwrap_or_default());
     let text =
         "MATCH (s:PrivacySpend {dataset: $dataset}) RETURN s {.id, .answer, element: elementId(s)}";
-    for spend in database.records()?.run(
-        text,
-        [("dataset", Value::string(dataset.unwrap_or_default()))],
-    )? {
+    for spend in database
+        .records()?
+        .run(text, [("dataset", dataset.clone())])?
+    {
         let answer = spend
             .bytes("answer")
             .and_then(|bytes| read_parameters(&bytes));
         if quoting.contains(&spend.text("id")) || reveals("", &answer.unwrap_or_default(), false)? {
             choose(&spend.text("element"), &["answer", "key"]);
+        }
+    }
+    let text = "MATCH (m:PrivacyDataset|PrivacyRelease) WHERE $dataset IN [m.id, m.dataset] RETURN {element: elementId(m)}";
+    for found in database.records()?.run(text, [("dataset", dataset)])? {
+        let id = found.text("element");
+        // A dataset has had each model that was declared.
+        let values = element_of(&id).map(|element| database.system_graph().values_of(element));
+        for (_, value) in values.transpose()?.unwrap_or_default() {
+            let model = Arc::<[u8]>::from_value(&value).and_then(|bytes| read_parameters(&bytes));
+            let keys = model.and_then(|mut model| model.remove_entry("keys"));
+            if reveals("", &Parameters::from_iter(keys), false)? {
+                choose(&id, &["model"]);
+            }
         }
     }
 

@@ -18,7 +18,7 @@ const STAYS: [&str; 6] = [
     "the elements themselves: their ids, labels, types, relationships and valid times",
     "the names of the erased properties and when each changed; for a sealed value, also whether it returned to an earlier one, and its length to within 16 bytes",
     "commit headers with the checksums of imported files and of release scripts, the provenance that writers gave, and who ran each query that has a receipt",
-    "values that were copied to other properties or to elements that are not listed here, and the definitions of views, policies and indexes",
+    "values that were copied to other properties or to elements that are not listed here, and the definitions of views, policies, indexes and the copilot's questions",
     "later queries that quote a value again, and the keyed hashes by which imports recognise the subject",
     "copies outside the database, such as results, exports, openings that clients keep, log files, snapshots of volumes, disks of former members, cold files of dropped graphs, and copies of backups or of the keyring; and the SHA-256 of each export that ran as a job",
 ];

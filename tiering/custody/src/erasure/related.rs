@@ -3,30 +3,46 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use retrograph_engine::functions::Ending;
 use retrograph_engine::output::element_id;
 use retrograph_engine::{Parameters, QueryError, RunOptions};
 use retrograph_graph::Graph;
-use retrograph_graph::ids::ElementId;
+use retrograph_graph::ids::{ElementId, KeyId, NodeId, RelationshipId, Version};
 use retrograph_graph::redaction::Subject;
 use retrograph_graph::value::Value;
 use retrograph_server::{Database, Field};
 
+use super::reach::Check;
 use crate::elements::EachRow;
 use crate::procedure::list_of;
 
 /// A value that more other elements have, such as the name of a city, identifies nobody.
 const HOLDERS_MAX: usize = 10;
 
+/// After so many elements, a search asks whether to go on.
+const CHECK_ELEMENTS: usize = 4_096;
+
 /// Elements, each with some names of its properties.
 pub(super) type Found = BTreeMap<ElementId, BTreeSet<Arc<str>>>;
 
-/// Searches all versions of a graph, and all valid times of its latest version, for what is related to some subjects.
+/// The string that a value is, or those that it lists.
+fn texts_in(value: &Value) -> impl Iterator<Item = &Arc<str>> {
+    let items = match value {
+        Value::List(items) => &items[..],
+        one => std::slice::from_ref(one),
+    };
+    items.iter().filter_map(|item| match item {
+        Value::String(text) => Some(text),
+        _ => None,
+    })
+}
+
+/// Searches the whole history of a graph for what is related to some subjects.
 pub(super) struct Search<'s> {
     database: &'s Database,
     graph: &'s Arc<Graph>,
-    ending: Ending,
-    own: BTreeSet<ElementId>,
+    check: Check<'s>,
+    /// The subjects, each with the properties that it loses.
+    own: BTreeMap<ElementId, Vec<KeyId>>,
     /// The texts that the subjects lose.
     values: BTreeSet<Arc<str>>,
 }
@@ -37,60 +53,25 @@ impl<'s> Search<'s> {
         database: &'s Database,
         graph: &'s Arc<Graph>,
         subjects: &[Subject],
-        ending: Ending,
+        check: Check<'s>,
     ) -> Result<Self, QueryError> {
-        let mut values = BTreeSet::new();
+        let (mut own, mut values) = (BTreeMap::new(), BTreeSet::new());
         for subject in subjects {
             let erased = graph.erased_keys(subject)?;
             for (key, value) in graph.values_of(subject.element)? {
-                let texts = Vec::from_value(&value)
-                    .unwrap_or_else(|| Vec::from_iter(Arc::<str>::from_value(&value)));
-                values.extend(
-                    texts
-                        .into_iter()
-                        .filter(|text| erased.contains(&key) && !text.trim().is_empty()),
-                );
+                let texts = texts_in(&value)
+                    .filter(|text| erased.contains(&key) && !text.trim().is_empty());
+                values.extend(texts.cloned());
             }
+            own.insert(subject.element, erased);
         }
         Ok(Self {
             database,
             graph,
-            ending,
-            own: subjects.iter().map(|subject| subject.element).collect(),
+            check,
+            own,
             values,
         })
-    }
-
-    /// Runs a query whose first column is the id of an element, and passes on the rows of other elements than the subjects.
-    fn run(
-        &self,
-        query: &str,
-        given: Value,
-        mut each: impl FnMut(ElementId, &[Value]),
-    ) -> Result<(), QueryError> {
-        let options = RunOptions {
-            cancel: self.ending.cancel.clone(),
-            timeout: self.ending.timeout,
-            ..RunOptions::default()
-        };
-        let mut sink = EachRow(|element, row: &[Value]| {
-            if !self.own.contains(&element) {
-                each(element, row);
-            }
-        });
-        // One statement cannot range over both axes.
-        let has_periods = self.graph.read_latest().valid_instant().is_some();
-        let axes = ["SYSTEM_TIME"]
-            .into_iter()
-            .chain(has_periods.then_some("VALID_TIME"));
-        let parameters = Parameters::from([("given".to_owned(), given)]);
-        for axis in axes {
-            let text = format!("FOR {axis} ALL {query}");
-            self.database
-                .engine()
-                .run(self.graph, &text, &parameters, &options, &mut sink)?;
-        }
-        Ok(())
     }
 
     /// The relationships of some nodes that have properties, by their types.
@@ -99,41 +80,97 @@ impl<'s> Search<'s> {
         of: impl Iterator<Item = ElementId>,
     ) -> Result<BTreeMap<Arc<str>, Found>, QueryError> {
         let mut found = BTreeMap::<_, Found>::new();
-        let query = "MATCH (n)-[r]-() WHERE elementId(n) IN $given AND size(keys(r)) > 0 RETURN elementId(r), type(r), keys(r)";
-        self.run(query, list_of(of.map(element_id)), |element, row| {
-            if let [Value::String(name), keys] = row {
+        let mut sink = EachRow(|element, row: &[Value]| {
+            if let [Value::String(name), keys] = row
+                && !self.own.contains_key(&element)
+            {
                 let of_type = found.entry(Arc::clone(name)).or_default();
                 of_type
                     .entry(element)
                     .or_default()
                     .extend(Vec::from_value(keys).into_iter().flatten());
             }
-        })?;
+        });
+        let options = RunOptions::default();
+        let parameters = Parameters::from([("ids".to_owned(), list_of(of.map(element_id)))]);
+        // One statement cannot range over both axes.
+        let has_periods = self.graph.read_latest().valid_instant().is_some();
+        for axis in ["SYSTEM_TIME"]
+            .into_iter()
+            .chain(has_periods.then_some("VALID_TIME"))
+        {
+            let text = format!(
+                "FOR {axis} ALL MATCH (n)-[r]-() WHERE elementId(n) IN $ids AND size(keys(r)) > 0 RETURN elementId(r), type(r), keys(r)"
+            );
+            self.database
+                .engine()
+                .run(self.graph, &text, &parameters, &options, &mut sink)?;
+        }
         Ok(found)
+    }
+
+    /// Visits all values that elements have or had, except those that the subjects lose. Only an element that was changed needs a look at its history.
+    fn each_value(&self, mut each: impl FnMut(ElementId, KeyId, &Value)) -> Result<(), QueryError> {
+        let latest = self.graph.read_latest();
+        let ends = [latest.node_ids_end(), latest.relationship_ids_end()];
+        let mut changes = ends.map(|end| vec![0_u8; end as usize]);
+        for commit in latest.commit_cursors(Version(1)..=latest.version()) {
+            (self.check)()?;
+            let (_, mut touched) = commit?;
+            while let Some(element) = touched.take()? {
+                let count = match element {
+                    ElementId::Node(id) => changes[0].get_mut(id.0 as usize),
+                    ElementId::Relationship(id) => changes[1].get_mut(id.0 as usize),
+                };
+                count.into_iter().for_each(|it| *it = it.saturating_add(1));
+            }
+        }
+        let nodes = (0..).map(|id| ElementId::from(NodeId(id))).zip(&changes[0]);
+        let relationships = (0..)
+            .map(|id| ElementId::from(RelationshipId(id)))
+            .zip(&changes[1]);
+        let all = nodes.chain(relationships).filter(|(_, count)| **count > 0);
+        let has_periods = latest.valid_instant().is_some();
+        for (at, (element, count)) in all.enumerate() {
+            if at.is_multiple_of(CHECK_ELEMENTS) {
+                (self.check)()?;
+            }
+            let values = match element {
+                _ if *count > 1 || has_periods && latest.has_stated_times(element)? => None,
+                ElementId::Node(id) => latest.node(id)?.map(|it| it.properties()),
+                ElementId::Relationship(id) => latest.relationship(id)?.map(|it| it.properties()),
+            };
+            for (key, value) in values.unwrap_or_else(|| self.graph.values_of(element))? {
+                if self
+                    .own
+                    .get(&element)
+                    .is_none_or(|lost| !lost.contains(&key))
+                {
+                    each(element, key, &value);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The elements that have or had one of the values, with the properties in question: those that are deleted, and the others.
     pub fn twins_and_matches(&self) -> Result<[Found; 2], QueryError> {
-        let mut holders = BTreeMap::<Arc<str>, Found>::new();
-        for pattern in ["(e)", "()-[e]->()"]
-            .iter()
-            .filter(|_| !self.values.is_empty())
-        {
-            let query = format!(
-                "MATCH {pattern} UNWIND keys(e) AS name WITH e, name, e[name] AS stored \
-                 UNWIND CASE WHEN stored IS :: LIST<STRING> THEN stored ELSE [stored] END AS value \
-                 WITH e, name, value WHERE value IN $given RETURN elementId(e), name, value"
-            );
-            self.run(&query, list_of(&self.values), |element, row| {
-                if let [Value::String(name), Value::String(value)] = row {
-                    let found = holders.entry(Arc::clone(value)).or_default();
+        let (latest, mut holders) = (self.graph.read_latest(), BTreeMap::<Arc<str>, Found>::new());
+        let catalog = latest.catalog();
+        if !self.values.is_empty() {
+            self.each_value(|element, key, value| {
+                for text in texts_in(value).filter(|text| self.values.contains(*text)) {
+                    let found = holders.entry(Arc::clone(text)).or_default();
                     if found.len() <= HOLDERS_MAX {
-                        found.entry(element).or_default().insert(Arc::clone(name));
+                        found
+                            .entry(element)
+                            .or_default()
+                            .extend(catalog.key_name(key));
                     }
                 }
             })?;
         }
-        let (latest, mut both) = (self.graph.read_latest(), [Found::new(), Found::new()]);
+        let mut both = [Found::new(), Found::new()];
         let rare = holders
             .into_values()
             .filter(|found| found.len() <= HOLDERS_MAX);
@@ -147,12 +184,13 @@ impl<'s> Search<'s> {
         Ok(both)
     }
 
-    /// A sentence for each finding. It names elements and properties, and no value.
-    pub fn describe(&self, erased: &BTreeSet<ElementId>) -> Result<Vec<String>, QueryError> {
+    /// A sentence for each finding that an erasure of some subjects leaves. It names elements and properties, and no value.
+    pub fn describe(&self, subjects: &[Subject]) -> Result<Vec<Arc<str>>, QueryError> {
+        let erased = BTreeMap::from_iter(subjects.iter().map(|it| (it.element, &it.properties)));
         let listed = |names: BTreeSet<Arc<str>>| Vec::from_iter(names).join(", ");
         let mut all = Vec::new();
-        for (name, mut found) in self.relationships(erased.iter().copied())? {
-            found.retain(|element, _| !erased.contains(element));
+        for (name, mut found) in self.relationships(erased.keys().copied())? {
+            found.retain(|element, _| !erased.contains_key(element));
             let (count, names) = (found.len(), found.into_values().flatten().collect());
             all.extend((count > 0).then(|| {
                 format!(
@@ -166,14 +204,19 @@ impl<'s> Search<'s> {
             ("matches", "has or had"),
         ];
         for ((kind, verb), found) in kinds.into_iter().zip(self.twins_and_matches()?) {
-            for (element, names) in found.into_iter().filter(|(it, _)| !erased.contains(it)) {
-                all.push(format!(
-                    "{kind}: {} {verb} a value of the subject in {}",
-                    element_id(element),
-                    listed(names)
-                ));
+            for (element, mut names) in found {
+                if let Some(lost) = erased.get(&element) {
+                    names.retain(|name| lost.as_ref().is_some_and(|lost| !lost.contains(name)));
+                }
+                if !names.is_empty() {
+                    all.push(format!(
+                        "{kind}: {} {verb} a value of the subject in {}",
+                        element_id(element),
+                        listed(names)
+                    ));
+                }
             }
         }
-        Ok(all)
+        Ok(all.into_iter().map(Arc::from).collect())
     }
 }

@@ -18,9 +18,9 @@ use retrograph_keyring::KeyRange;
 use retrograph_server::{Field, GraphInfo, generation_domain, text_domain};
 
 use super::procedures::{row, waits_for};
-use super::reach::{self, Chosen};
+use super::reach::{self, Check, Chosen};
 use super::related::Search;
-use super::{Erasure, approval, carry_out, job, moved, progress};
+use super::{Erasure, approval, carry_out, identifiers, job, moved, progress};
 use crate::procedure::{Call, failed, list_of, new_id, refused};
 use crate::{elements, holds, keyring, texts};
 
@@ -43,9 +43,6 @@ const OPTIONS: [&str; 9] = [
 
 /// The name that stands for all properties.
 const ALL: &str = "*";
-
-/// The property by which imports recognise a subject even if it is erased.
-const USUAL_IDENTIFIER: &str = "id";
 
 const INCLUDABLE: [&str; 3] = ["relationships", "twins", "matches"];
 
@@ -108,11 +105,12 @@ impl Options {
 }
 
 /// The order for the elements that a call names or includes, and the search for what is related to those that it names.
-fn choose<'c>(
-    call: &'c Call<'_, '_>,
-    graph: &'c Arc<Graph>,
+fn choose<'s>(
+    call: &'s Call<'_, '_>,
+    graph: &'s Arc<Graph>,
     options: &Options,
-) -> Result<(Order, Search<'c>), QueryError> {
+    check: Check<'s>,
+) -> Result<(Order, Search<'s>), QueryError> {
     let (id, limit) = (Arc::from(new_id()), options.limit()?);
     let too_many = |what: &str| {
         refused(format!(
@@ -132,12 +130,7 @@ fn choose<'c>(
     let includes = |kind: &str| include.iter().any(|it| **it == *kind);
     let named = options.properties("properties", graph)?.unwrap_or_default();
     let named = named.iter().all(|name| **name != *ALL).then_some(named);
-    // Without any identifier, the next import would bring the subject back.
-    let loses_id = named
-        .as_ref()
-        .is_none_or(|named| named.iter().any(|it| **it == *USUAL_IDENTIFIER));
     let identifiers = options.properties("suppress", graph)?;
-    let identifiers = identifiers.or_else(|| loses_id.then(|| vec![USUAL_IDENTIFIER.into()]));
 
     let mut found = match (call.arguments.value(1), &ids) {
         (Value::Null, Some(_)) => {
@@ -156,7 +149,7 @@ fn choose<'c>(
     }
     let mut chosen = Chosen::from_iter(found.into_iter().map(|it| (it, named.clone())));
     let subjects = reach::order(graph, &id, chosen.clone(), None)?.subjects;
-    let search = Search::new(call.database, graph, &subjects, (call.context.ending)())?;
+    let search = Search::new(call.database, graph, &subjects, check)?;
     let [twins, matches] = match includes("twins") || includes("matches") {
         true => search.twins_and_matches()?,
         false => Default::default(),
@@ -173,7 +166,7 @@ fn choose<'c>(
                     .map(|named| named.iter().cloned().chain(own).collect()),
             )
         }));
-        more = moved::partners(graph, &chosen.keys().copied().collect(), &|| call.check())?;
+        more = moved::partners(graph, &chosen.keys().copied().collect(), check)?;
         if more.is_empty() {
             break;
         }
@@ -272,20 +265,24 @@ pub(super) fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     database.require_in_relatives(caller, Duty::Erase, &call.arguments.text(0)?)?;
     let info = call.graph()?;
     let graph = database.recalled_graph(&info.name).map_err(failed)?;
-    let (order, search) = choose(call, &graph, &options)?;
-    let elements = BTreeSet::from_iter(order.subjects.iter().map(|it| it.element));
+    let check = || call.check();
+    let (mut order, search) = choose(call, &graph, &options, &check)?;
+    let unrecognised = identifiers::complete(&graph, &mut order)?;
+    let chosen = order.subjects.clone();
     let is_dry_run = options.is_set("dryRun")?;
     // No hold is placed between the search for held texts and the order.
     let changing = (!is_dry_run).then(|| call.custody.changing.lock());
     let mut erasure = requested(call, (&info, &graph), order, &options)?;
+    let ordered = erasure.orders()?.into_iter().next();
+    let subjects = ordered.map_or(chosen, |order| order.subjects);
+    let related = || {
+        let found = search.describe(&subjects)?.into_iter();
+        Ok::<_, QueryError>(Vec::from_iter(
+            found.chain(unrecognised.clone().map(Arc::from)),
+        ))
+    };
     if is_dry_run {
-        erasure.related = Some(
-            search
-                .describe(&elements)?
-                .into_iter()
-                .map(Arc::from)
-                .collect(),
-        );
+        erasure.related = Some(related()?);
         let mut row = row(database, &erasure, None)?;
         (row[0], row[2]) = (Value::Null, "dry run".into());
         if caller.authorizer.is_some()
@@ -330,11 +327,17 @@ pub(super) fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     }
     let redacted = progress::advance(call.custody, database).map(drop);
     let settled = keyring::maintain(call.custody, database);
-    let related = search.describe(&elements).unwrap_or_else(|error| {
-        vec![format!(
-            "the search for related elements has failed: {}",
-            chain(&error)
-        )]
+    let outcome = redacted
+        .and(settled)
+        .and(progress::await_members(call.custody, database));
+    let related = related().unwrap_or_else(|error| {
+        vec![
+            format!(
+                "the search for related elements has failed: {}",
+                chain(&error)
+            )
+            .into(),
+        ]
     });
     let key = [("id", erasure.id.to_value())];
     if !related.is_empty() {
@@ -347,9 +350,6 @@ pub(super) fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
             records.run(text, [key[0].clone(), ("related", list_of(&related))])
         })?;
     }
-    let outcome = redacted
-        .and(settled)
-        .and(progress::await_members(call.custody, database));
     let trouble = outcome.err().map(|error| chain(&error));
     let stored = database.records()?.find::<Erasure>(&key)?;
     stored.iter().for_each(record_job);

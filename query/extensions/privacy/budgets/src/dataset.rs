@@ -32,8 +32,8 @@ record! {
     pub(crate) struct Declared: "PrivacyDataset" {
         "id" => id: Arc<str>,
         "graph" => graph: Arc<str>,
-        /// The encoded model for future releases.
-        "model" => model: Arc<[u8]>,
+        /// The encoded model for future releases, unless it named a value that was erased.
+        "model" => model: Option<Arc<[u8]>>,
         /// The incarnation of `system` in which the dataset was last opened.
         "incarnation" => incarnation: u64,
         /// Each charge changes this number, so that two charges conflict.
@@ -114,18 +114,21 @@ record! {
         "number" => number: u64,
         "version" => version: Version,
         "versionTime" => version_time: SystemTime,
-        "model" => model: Arc<[u8]>,
+        "model" => model: Option<Arc<[u8]>>,
     }
 }
 
 impl Release {
     pub(crate) fn model(&self) -> Result<Model, QueryError> {
-        Ok(Model::new(&declaration(&self.model)?)?)
+        Ok(Model::new(&declaration(self.model.as_deref())?)?)
     }
 }
 
 /// The model of a dataset or a release, as it was declared.
-pub(crate) fn declaration(model: &[u8]) -> Result<Parameters, QueryError> {
+pub(crate) fn declaration(model: Option<&[u8]>) -> Result<Parameters, QueryError> {
+    let model = model.ok_or_else(|| {
+        refused("the privacy model named a value that was erased, and is gone; the owner declares a model again, and makes a new release")
+    })?;
     read_parameters(model).ok_or_else(|| damaged_record("PrivacyDataset", "model"))
 }
 
@@ -207,7 +210,7 @@ fn release(call: &Call<'_, '_>) -> Result<Vec<Value>, QueryError> {
         call,
         &dataset,
         version,
-        &Model::new(&declaration(&declared.model)?)?,
+        &Model::new(&declaration(declared.model.as_deref())?)?,
     )?;
     let release = Value::map([
         dataset.parameter(),

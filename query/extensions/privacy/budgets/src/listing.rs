@@ -169,7 +169,10 @@ pub(crate) fn releases() -> Entry {
                     release.name.to_value(),
                     release.version.to_value(),
                     datetime(release.version_time),
-                    Value::map(declaration(&release.model)?),
+                    match release.model.as_deref() {
+                        None => Value::Null,
+                        model => Value::map(declaration(model)?),
+                    },
                 ])
             };
             releases.into_iter().map(row).collect()
