@@ -187,7 +187,11 @@ impl<M: StateMachine> SingleMember<M> {
         }
         let last = log.last(group).map_err(failed)?.unwrap_or_default();
         let purged = log.purged(group).map_err(failed)?.unwrap_or_default().index;
-        let applied = machine.applied_index();
+        let applied = match log.read_image(group).map_err(failed)? {
+            // The last entries of an image may have changed nothing in its state.
+            Some(image) if image.state == machine.applied_index() => image.position.index,
+            _ => machine.applied_index(),
+        };
         if applied > last.index {
             return Err(OpenError::LogTooShort {
                 group,

@@ -41,7 +41,7 @@ pub use group::{
 };
 pub use members::Members;
 pub use port::GroupLog;
-pub use recovery::{begin_after, take_over, take_over_group};
+pub use recovery::{begin_after, drop_uncommitted, take_over, take_over_group, voters};
 pub use replication::{
     ApplyError, CommitError, EntryPayload, Leadership, Proposal, ProposeError, PurgeError,
     ReplicatedMachine, StateMachine, StopCause,

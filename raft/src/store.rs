@@ -40,6 +40,9 @@ use crate::rows::{MemoryDisk, RocksRows, Rows};
 use crate::stamps::Stamps;
 use crate::types::{GroupId, LogEntry, LogIndex, LogPosition, Vote};
 
+/// How long a committed index waits for a round. Whoever reads the log of a killed member stops at that index.
+const COMMITTED_DELAY: Duration = Duration::from_millis(100);
+
 /// Is told once that a request is durable, or why it may not be.
 ///
 /// It runs on whatever thread wrote the round, while later answers wait: it must be quick, must not
@@ -308,8 +311,8 @@ impl LogStore {
 
     /// Saves up to where the log is known to be committed.
     ///
-    /// It goes along with the next round that is written anyway: after a crash an earlier one may
-    /// be read, never a later.
+    /// It goes along with the next round that is written anyway, or is written alone a moment later: after a crash an
+    /// earlier one may be read, never a later.
     pub fn save_committed(&self, group: GroupId, index: LogIndex) -> Result<(), LogError> {
         self.shared
             .submit(group, Change::Committed(index), Box::new(|_| {}))
@@ -553,7 +556,12 @@ impl Shared {
             {
                 let mut state = self.state.lock();
                 while !state.is_flush_wanted && !state.is_closing {
-                    self.wanted.wait(&mut state);
+                    let is_quiet = self
+                        .wanted
+                        .wait_for(&mut state, COMMITTED_DELAY)
+                        .timed_out();
+                    state.is_flush_wanted |=
+                        is_quiet && !state.logs.is_idle() && !state.logs.wants_round();
                 }
                 state.is_flush_wanted = false;
                 if state.is_closing && state.logs.is_idle() {
