@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import dataclasses
+import hashlib
 import io
 import json
 import pathlib
@@ -11,6 +12,7 @@ from collections.abc import Iterable, Iterator
 import pyarrow
 import pyarrow.parquet
 import zstandard
+from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
@@ -19,6 +21,9 @@ from . import rocks
 
 FILE, LOG_RECORD, PARQUET = "file", "log record", "Parquet cell"
 CHUNK_BYTES = 4 << 20
+COLD_FRAME_BYTES = (16 << 10) + 16
+# In the row of a cold file, the key follows the hash within so many bytes.
+COLD_ROW_BYTES = 600
 
 # A sealed value is bound to the token of its property. The graphs of this suite have fewer properties than this.
 PROPERTY_TOKENS = tuple(token.to_bytes(4) for token in range(16))
@@ -103,6 +108,17 @@ def in_file(name: str, data: bytes) -> Iterator[Piece]:
 
 def in_directory(directory: pathlib.Path) -> set[Piece]:
     return {piece for name, data in files(directory) for piece in in_file(name, data)}
+
+
+def decrypted_cold_file(stored: bytes, store: Iterable[Piece]) -> bytes:
+    """The content of an encrypted cold file, with the key from the pieces of a data directory, as docs/reference/storage-format.md says."""
+    frames = [stored[at : at + COLD_FRAME_BYTES] for at in range(0, len(stored), COLD_FRAME_BYTES)]
+    digest = hashlib.sha256(stored).digest()
+    rows = (piece.data[at.end() : at.end() + COLD_ROW_BYTES] for piece in store for at in re.finditer(re.escape(digest), piece.data))
+    for key in (row[at : at + 32] for row in rows for at in range(len(row) - 31)):
+        with contextlib.suppress(InvalidTag):
+            return b"".join(AESGCM(key).decrypt(number.to_bytes(12), frame, b"") for number, frame in enumerate(frames))
+    raise LookupError(f"the data directory has no key for the cold file {digest.hex()}")
 
 
 def in_repository(repository: pathlib.Path, key_file: pathlib.Path, folders: tuple[str, ...]) -> set[Piece]:

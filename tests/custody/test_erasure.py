@@ -132,7 +132,8 @@ def write_cold_history(program: Program) -> None:
     # Receipts move only with a later commit that is itself older than the hot period.
     later = [line | fourth for line in bystanders("history")]
     import_lines(program, GRAPH, "later.jsonl", [*later, later[0] | {"op": "delete", "time": "2024-01-01T00:00:00Z"}], "--history")
-    program.run(f"retention set {GRAPH} --hot 1d --store", program.url("cold"))
+    # The search reads plain cold files in every place, the backups included.
+    program.run(f"retention set {GRAPH} --hot 1d --no-encryption --store", program.url("cold"))
     program.run(f"tier run {GRAPH}")
 
 

@@ -151,7 +151,8 @@ def write_history(program: Program) -> None:
     def keep(receipt: str, text: str, graph: str = GRAPH) -> None:
         assert program.rows(f"query {graph} --receipt {receipt}.cose", text), text
 
-    program.run(f"retention set {GRAPH} --hot 1d --store", program.url("cold"))
+    # The search reads plain cold files in every place, the backups included.
+    program.run(f"retention set {GRAPH} --hot 1d --no-encryption --store", program.url("cold"))
     program.run(f"tier run {GRAPH}")
     program.run(f"receipts keep {GRAPH} --for all")
     change(program, GRAPH, "changed")
@@ -405,8 +406,12 @@ RELEASED = {
 
 
 def files_with(folder: pathlib.Path, *texts: str) -> list[set[str]]:
-    """For each text, the files that have it."""
-    contents = {name: b"\0".join(it.data for it in search.in_file(name, data)) for name, data in search.files(folder)}
+    """For each text, the files that have it. Encrypted cold files are opened with the keys of the data directory beside the folder."""
+    stored = dict(search.files(folder))
+    if encrypted := [name for name in stored if name.endswith(".parquet.enc")]:
+        keys = search.in_directory(folder.with_name("data"))
+        stored |= {name: search.decrypted_cold_file(stored[name], keys) for name in encrypted}
+    contents = {name: b"\0".join(it.data for it in search.in_file(name, data)) for name, data in stored.items()}
     return [{name for name, content in contents.items() if text.encode() in content} for text in texts]
 
 

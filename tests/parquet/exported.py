@@ -23,7 +23,7 @@ class Exported:
         self.program, self.files = program, program.folder / "export"
         program.run("demo --size tiny")
         program.run(f"query {GRAPH}", CHANGES)
-        program.run(f"retention set {GRAPH} --hot 1d --store", (program.folder / "cold").as_uri())
+        program.run(f"retention set {GRAPH} --hot 1d --no-encryption --store", (program.folder / "cold").as_uri())
         program.run(f"tier run {GRAPH}")
         program.run(f"export {GRAPH} --format parquet --history --to", str(self.files))
 

@@ -145,7 +145,13 @@ pub fn run(settings: &Settings, out: &mut dyn std::io::Write) -> Result<()> {
         format!("file://{}/cold", folder.path().display()),
         Instant::now(),
     );
-    let mut mover = Mover::new(&graph, &cold, &url, &|_| true)?;
+    let holder = database.cold_holder(database.group_number(&graph).unwrap_or_default(), &graph);
+    let mut mover = Mover::new(
+        &holder,
+        &cold,
+        &retrograph_server::ColdPlace::at(&url),
+        &|_| true,
+    )?;
     for step in 1..=STEPS {
         mover.advance(Version(first + (last - first) * step / STEPS))?;
         mover.compact(&|_, _| true)?;

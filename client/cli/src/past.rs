@@ -95,20 +95,45 @@ pub fn fork(graph: &str, to: &str, moment: Option<&Point>) -> String {
     )
 }
 
+/// The store for cold history.
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub struct Store {
+    /// Where older history moves, and with it the cold files that the graph has: an object store such as s3://bucket/history or
+    /// file:///mnt/history, or `members` for the disks of the servers
+    #[arg(long, value_name = "URL", requires = "hot")]
+    store: Option<String>,
+    /// The region in which that store is; needed for a graph with a residency rule
+    #[arg(long, value_name = "REGION", requires = "store")]
+    store_region: Option<String>,
+    /// Write plain Parquet files, which anybody who can read the store can read
+    #[arg(long, requires = "store")]
+    no_encryption: bool,
+}
+
 /// The arguments of `graph.retain`.
 pub fn retention(
     graph: &str,
     period: &Kept,
-    (cold, store): (Option<&Kept>, Option<&str>),
+    (cold, store): (Option<&Kept>, &Store),
     deletes: bool,
     accepts_loss: bool,
 ) -> String {
+    let region = store
+        .store_region
+        .iter()
+        .map(|region| format!(", region: {}", literal(region)));
+    let options =
+        String::from_iter(region.chain(store.no_encryption.then(|| ", encrypt: false".to_owned())));
     let (cold, store) = (
         cold.map_or("null", |cold| &cold.0),
-        store.map_or_else(|| "null".to_owned(), literal),
+        store
+            .store
+            .as_deref()
+            .map_or_else(|| "null".to_owned(), literal),
     );
     format!(
-        "{}, {}, {cold}, {store}, {{deletes: {deletes}, acceptLoss: {accepts_loss}}}",
+        "{}, {}, {cold}, {store}, {{deletes: {deletes}, acceptLoss: {accepts_loss}{options}}}",
         literal(graph),
         period.0
     )

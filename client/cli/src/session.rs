@@ -35,7 +35,13 @@ pub fn open_to_look(data: &Path) -> Result<Arc<Database>, Failure> {
 
 /// Opens a data directory without changing a byte of it.
 pub fn open_to_read(data: &Path) -> Result<Arc<Database>, Failure> {
-    open_with(data, Opening::ToRead)
+    let database = open_with(data, Opening::ToRead)?;
+    for (graph, count) in database.uncommitted_entries()? {
+        crate::terminal::complain(&format!(
+            "warning: the last {count} log entries of graph `{graph}` are left out, because this member did not learn whether its cluster has committed them"
+        ));
+    }
+    Ok(database)
 }
 
 /// Opens a data directory for a step of a restore. A backup becomes a restored database.

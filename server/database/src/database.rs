@@ -34,7 +34,7 @@ use crate::cluster::format_levels::Levels;
 use crate::cluster::leads::Leads;
 use crate::cluster::member::{Member, MemberIdentity};
 use crate::cluster::moving::Leaving;
-use crate::cluster::{OUTCOME_TIME, SharedCloser};
+use crate::cluster::{OUTCOME_TIME, SharedCloser, uncommitted};
 use crate::cold::ColdAccess;
 use crate::copies::{Fates, Policies};
 use crate::data_dir::{DataDir, DataDirError};
@@ -124,6 +124,8 @@ pub struct Database {
     pub(crate) closer: SharedCloser,
     pub(crate) levels: Levels,
     pub(crate) count_elsewhere: OnceLock<CountElsewhere>,
+    /// What is left out of the logs of a stopped member that is being read.
+    pub(crate) uncommitted: uncommitted::Dropped,
     pub(crate) clearance: Clearance,
     /// The incarnation entries with which groups begin when they are opened.
     pub(crate) due: Mutex<HashMap<GroupId, Wanted>>,
@@ -240,7 +242,7 @@ impl Database {
     }
 
     /// Opens a data directory without changing a byte of it. Several processes may do so at once. That of a stopped member is
-    /// read with its whole log, whose last entries the other members may not have.
+    /// read [as far as it is known to be committed](Self::uncommitted_entries).
     ///
     /// # Errors
     /// As [`Self::open`].
@@ -270,7 +272,10 @@ impl Database {
                 source,
             }
         })?;
-        let log = Arc::new(log);
+        let stopped = MemberIdentity::read(directory.path())?.filter(|_| directory.is_read_only());
+        let uncommitted =
+            stopped.map(|it| uncommitted::drop_all(&directory, &log, it.id, |_| Ok(true)));
+        let (uncommitted, log) = (uncommitted.transpose()?.unwrap_or_default(), Arc::new(log));
         let caches = SharedCaches::new(&options.caches);
         let notifier = Notifier::default();
         let closer = SharedCloser::default();
@@ -336,6 +341,7 @@ impl Database {
         let database = Arc::new(Self {
             placement: OnceLock::new(),
             count_elsewhere: OnceLock::new(),
+            uncommitted,
             clearance: Clearance::default(),
             due: Mutex::new(due),
             own_since: Latest::new(registry::own_since),

@@ -121,6 +121,11 @@ impl Database {
         let pause = self.archive_to_end(&listed, graph.as_ref())?;
         if drops_aliases || self.list()?.aliases_of(&listed).is_empty() {
             self.have_audit_trail_saved(&listed.name)?;
+            let by = doing(
+                by.clone(),
+                format!("note the cold stores of graph `{name}`"),
+            );
+            self.note_cold_stores(self.cold_stores_of(&listed)?, &by)?;
         }
         let opening = self.opening.lock();
         let info = self.known(name)?;

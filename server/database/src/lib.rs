@@ -28,6 +28,7 @@ mod cold;
 mod copies;
 mod data_dir;
 mod database;
+mod disk;
 mod erasure;
 mod graphs;
 mod group;
@@ -56,7 +57,8 @@ pub use aliases::Resolved;
 pub use backup::Backup;
 pub use backup::assembly::Assembly;
 pub use backup::repositories::{
-    BackupJob, BackupRequest, BackupStatistics, Repositories, RepositoryError, RestoreRequest,
+    ArchiveReach, BackupJob, BackupRequest, BackupStatistics, Repositories, RepositoryError,
+    RestoreRequest,
 };
 pub use backup::restoration::{AtConfirmation, Confirmation, Outdated, Restoration};
 pub use backup::source::{Checkpoint, LogStretch};
@@ -67,11 +69,15 @@ pub use cluster::fork_copies::CopyOrder;
 pub use cluster::format_levels::FormatChange;
 pub use cluster::leads::{HandOverError, OtherMembers};
 pub use cluster::member::{Member, MemberIdentity};
+pub use cluster::recovery::Recovered;
 pub use cluster::{Leader, MemberInfo};
-pub use cold::{COLD_FOLDER, ColdStatistics, ColdTier, ColdTierError};
+pub use cold::{
+    COLD_FOLDER, ColdPlace, ColdStatistics, ColdTier, ColdTierError, FormerStore, Holder,
+};
 pub use copies::{Fate, ForkError, Inherited, Policies, SettingKind, Settings};
 pub use data_dir::{CHECKPOINTS_FOLDER, DataDirError, REPOSITORIES_FILE, RESTORING_FOLDER};
 pub use database::{Database, DatabaseError, GroupError, OpenOptions};
+pub use disk::Disk;
 pub use erasure::{Remainder, Traces};
 pub use group::FlushError;
 pub use health::Trouble;

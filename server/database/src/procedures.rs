@@ -16,6 +16,7 @@ use retrograph_graph::value::text::to_text;
 use retrograph_graph::value::{Value, temporal};
 use retrograph_raft::GroupId;
 
+use crate::cold::ColdPlace;
 use crate::database::{Database, DatabaseError};
 use crate::registry::retention::{self, Periods};
 use crate::retention::Request;
@@ -121,7 +122,7 @@ fn retain(database: &Arc<Database>) -> Procedure {
         "graph.retain",
         "Says how long a graph keeps its history, such as duration('P90D'); null is for ever. What is older can no \
          longer be read from then on, and its files shrink. If that would cut off stated periods of valid time, it needs the option `acceptLoss`. \
-         With the URL of a `store`, older history moves there instead, and is kept until it has the age `cold`, or for ever.",
+         With a `store`, which is a URL or 'members', older history moves there instead, and is kept until it has the age `cold`, or for ever.",
         &retention_parameters(),
         2,
         |database, by, arguments| database.retain(&text(arguments, 0), &request_of(arguments)?, by),
@@ -145,12 +146,21 @@ fn request_of(arguments: &[Value]) -> Result<Request, DatabaseError> {
         _ => Ok(None),
     };
     let has_store = matches!(arguments.get(3), Some(Value::String(_)));
+    let mut store = has_store.then(|| ColdPlace::at(&text(arguments, 3)));
     let (mut deletes, mut accepts_loss) = (None, false);
     if let Some(Value::Map(options)) = arguments.get(4) {
         for (name, value) in options.iter() {
-            match (&**name, value) {
-                ("deletes", Value::Bool(is_set)) => deletes = Some(*is_set),
-                ("acceptLoss", Value::Bool(is_set)) => accepts_loss = *is_set,
+            match (
+                &**name,
+                value,
+                store.as_mut().filter(|it| !it.is_of_members()),
+            ) {
+                ("deletes", Value::Bool(is_set), _) => deletes = Some(*is_set),
+                ("acceptLoss", Value::Bool(is_set), _) => accepts_loss = *is_set,
+                ("encrypt", Value::Bool(is_set), Some(store)) => store.is_encrypted = *is_set,
+                ("region", Value::String(region), Some(store)) => {
+                    store.region = Some(Arc::clone(region))
+                }
                 _ => return Err(DatabaseError::RetentionOption),
             }
         }
@@ -160,7 +170,7 @@ fn request_of(arguments: &[Value]) -> Result<Request, DatabaseError> {
         accepts_loss,
         hot: period(1)?,
         cold: period(2)?,
-        store: has_store.then(|| text(arguments, 3)),
+        store,
     })
 }
 
@@ -295,12 +305,7 @@ pub(crate) fn procedure(
         needs: Needs::ADMINISTER,
         body: Arc::new(move |context, arguments, _| {
             let by = author(context);
-            let done = body(&*open(&database)?, by, arguments);
-            done.map_err(|error| {
-                RuntimeError::argument(chain(&error))
-                    .with_code(error.code())
-                    .into()
-            })
+            Ok(body(&*open(&database)?, by, arguments)?)
         }),
     }
 }

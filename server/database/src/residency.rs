@@ -16,8 +16,10 @@ use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
 use retrograph_raft::{GroupId, MemberId};
 
+use crate::cold::ColdPlace;
 use crate::procedures::{open, procedure, text};
 use crate::registry::{self, doing};
+use crate::retention::Request;
 use crate::{Database, DatabaseError, GraphInfo};
 
 /// The longest name of a region, in bytes.
@@ -75,6 +77,20 @@ pub enum ResidencyError {
         regions: Vec<Arc<str>>,
         /// The member.
         member: MemberId,
+    },
+    /// The store of a graph's cold history is not known to be in its regions.
+    #[error(
+        "graph `{graph}` may be stored only in {}, and its cold store {} is {}; name a store there and its region with \
+         `retention set --store URL --store-region REGION`, or keep the cold files on the members with `--store members`",
+        regions.join(", "), place.url, place.region.as_ref().map_or("in no stated region".to_owned(), |own| format!("in {own}"))
+    )]
+    ColdStore {
+        /// The graph.
+        graph: String,
+        /// Its regions.
+        regions: Vec<Arc<str>>,
+        /// The store.
+        place: ColdPlace,
     },
     /// Nobody could hold the graph.
     #[error("no member is in {}; start one with `--region` first", .0.join(" or "))]
@@ -147,6 +163,9 @@ impl Database {
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         regions.iter().try_for_each(|region| check_name(region))?;
+        if let Some(place) = self.periods_after(name, &Request::default())?.store {
+            self.check_cold_region(name, &place, regions)?;
+        }
         let opening = self.opening.lock();
         let (info, system) = (self.known(name)?, self.system.graph());
         if !regions.is_empty() {
@@ -252,6 +271,35 @@ impl Database {
         match self.known(name) {
             Ok(info) => self.check_region_of_copy(name, &self.residency_of(GroupId(info.group))?),
             Err(_) => Ok(()),
+        }
+    }
+
+    /// Refuses a place for the cold files of a graph that is outside of the graph's regions.
+    ///
+    /// # Errors
+    /// The place is outside of them, its region is not stated, or regions cannot have that name.
+    pub fn check_cold_place(&self, name: &str, place: &ColdPlace) -> Result<(), DatabaseError> {
+        place.region.as_deref().map(check_name).transpose()?;
+        self.check_cold_region(name, place, &self.residency_named(name)?)
+    }
+
+    fn check_cold_region(
+        &self,
+        graph: &str,
+        place: &ColdPlace,
+        regions: &[Arc<str>],
+    ) -> Result<(), DatabaseError> {
+        let is_within = place
+            .region
+            .as_ref()
+            .is_some_and(|own| regions.contains(own));
+        match is_within || regions.is_empty() || place.is_of_members() {
+            true => Ok(()),
+            false => Err(self.refused(ResidencyError::ColdStore {
+                graph: graph.to_owned(),
+                regions: regions.to_vec(),
+                place: place.clone(),
+            })),
         }
     }
 

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use retrograph_errors::chain;
 use retrograph_graph::ids::{SystemTime, Version};
-use retrograph_graph::rows::meta::TIER_FORMAT;
+use retrograph_graph::rows::meta::{COLD_KEY_FORMAT, TIER_FORMAT};
 use retrograph_graph::{CommitInfo, Graph, GraphError};
 use retrograph_raft::{GroupId, MemberId};
 use retrograph_runtime::{Round, Schedule, Task, Tasks};
 
 use crate::backup::restoration::are_holds_unconfirmed;
-use crate::cold::ColdTierError;
+use crate::cold::{ColdPlace, ColdTierError};
 use crate::database::{Database, DatabaseError};
 use crate::health::report;
 use crate::maintenance::Groups;
@@ -50,16 +50,17 @@ pub struct Retention {
 
 /// For how long and where a graph keeps its history.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TierPolicy {
     /// The graph.
     pub graph: Arc<str>,
+    /// Its group.
+    pub group: u64,
     /// For how long history stays on the members; none for ever.
     pub hot: Option<Duration>,
     /// For how long it can be read, hot or cold; none for ever.
     pub total: Option<Duration>,
-    /// The URL of the object store to which older history moves.
-    pub store: Option<Arc<str>>,
+    /// The place to which older history moves.
+    pub store: Option<ColdPlace>,
 }
 
 fn micros_of(period: Duration) -> i64 {
@@ -79,7 +80,7 @@ pub(crate) type CountElsewhere =
 pub(crate) struct Request {
     pub hot: Option<Duration>,
     pub cold: Option<Duration>,
-    pub store: Option<Arc<str>>,
+    pub store: Option<ColdPlace>,
     /// Whether history is to be deleted after the hot period, or only to move. Unless that is said, it depends on the store.
     pub deletes: Option<bool>,
     /// Whether stated periods of valid time may be cut off.
@@ -173,7 +174,7 @@ impl Database {
                         .files
                         .iter()
                         .max_by_key(|file| file.until)
-                        .map(|file| Arc::clone(&file.store));
+                        .map(|file| ColdPlace::at(&file.store));
                 }
                 // Only a copy can have cold files that `system` does not know of, and they matter only if the request does not
                 // say whether to delete.
@@ -209,18 +210,27 @@ impl Database {
         {
             return Err(DatabaseError::CutsValidTime { elements, instant });
         }
-        if let Some(url) = &request.store {
-            self.cold_tier()?.check(url)?;
+        let by = doing(by, format!("keep the history of graph `{name}`"));
+        if let Some(place) = &request.store {
+            self.cold_tier()?.check(place)?;
+            self.check_cold_place(&info.name, place)?;
+            // An earlier release would take `members` for a URL, and would not heed a region.
+            let format = match place.is_of_members() || place.region.is_some() {
+                true => COLD_KEY_FORMAT,
+                false => TIER_FORMAT,
+            };
             if !self
                 .system
                 .graph()
-                .require_format(TIER_FORMAT)
+                .require_format(format)
                 .map_err(RegistryError::from)?
             {
-                return Err(ColdTierError::FormatHeld.into());
+                return Err(ColdTierError::FormatHeld(format).into());
             }
+            let mut used = self.cold_stores_of(&info)?;
+            used.remove(&place.url);
+            self.note_cold_stores(used, &by)?;
         }
-        let by = doing(by, format!("keep the history of graph `{name}`"));
         retention::set(&self.engine, self.system.graph(), &info, periods, by)?;
         move_horizons(self.system.graph(), &self.groups)?;
         if let Some(keeper) = &self.keeper {
@@ -239,6 +249,7 @@ impl Database {
             let periods = all.remove(&GroupId(info.group))?;
             Some(TierPolicy {
                 graph: info.name,
+                group: info.group,
                 hot: periods.on_members().map(period_of),
                 total: periods.total.map(period_of),
                 store: periods.store,

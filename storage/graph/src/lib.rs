@@ -49,7 +49,7 @@ pub use log::provenance::Provenance;
 pub use log::touched::TouchedCursor;
 pub use log::{apply, commit, effect, entry, incarnation, replicate};
 pub use page_cache::{ImageMemory, PageCacheOptions, PageCacheStatistics};
-pub use proof::digest::{Stretch, StretchEnd};
+pub use proof::digest::{IndexSet, Stretch, StretchEnd};
 pub use proof::disclosure::{ProvenEffect, ProvenProperty};
 pub use proof::receipts::{STATED_BYTES_MAX, StatedLeaf};
 pub use proof::verify::Verified;

@@ -14,6 +14,7 @@ use crate::catalog::Catalog;
 use crate::error::{BackupError, Result};
 use crate::index::{Head, line_of};
 use crate::name::{self, Time};
+use crate::reach::Reach;
 use crate::repository::Repository;
 use crate::segment::{Record, Segment};
 use crate::{SYSTEM, SYSTEM_GROUP};
@@ -49,6 +50,8 @@ pub(crate) struct Archiver {
     pub runs: HashMap<u64, Run>,
     /// How often the log was gone before it was archived.
     pub gaps: u64,
+    /// Is told of each write.
+    reach: Arc<Reach>,
     /// The lines of which the archive has another history, with the names of their graphs.
     diverged: HashMap<String, Arc<str>>,
     previous: Option<String>,
@@ -58,6 +61,13 @@ pub(crate) struct Archiver {
 }
 
 impl Archiver {
+    pub(crate) fn new(reach: Arc<Reach>) -> Self {
+        Self {
+            reach,
+            ..Self::default()
+        }
+    }
+
     /// Uploads one segment if there is anything to say. Returns whether the archive has all that was applied before the call.
     pub(crate) fn round(&mut self, database: &Database, repository: &Repository) -> Result<bool> {
         let begun = database.system_graph().now().0;
@@ -109,6 +119,7 @@ impl Archiver {
             })
         };
         if has_news
+            || self.reach.is_in_doubt()
             || now.is_some() && (is_overtaken() || (name::now() - self.written).abs() >= HEARTBEAT)
         {
             self.write(repository, segment, is_end)?;
@@ -177,9 +188,10 @@ impl Archiver {
             .map_or(0, |time| time + 1);
         let name = Segment::name(name::now().max(earliest), is_end);
         segment.previous.clone_from(&self.previous);
-        repository
-            .objects
-            .create(&name, repository.seal(&name, &segment.encode())?)?;
+        let sealed = repository.seal(&name, &segment.encode())?;
+        self.reach.begin(sealed.len());
+        repository.objects.create(&name, sealed)?;
+        self.reach.note_written();
         (self.previous, self.written) = (Some(name), name::now());
         Ok(())
     }

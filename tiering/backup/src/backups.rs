@@ -433,7 +433,8 @@ impl Backups {
                 && (self.database.recalled_graph(&info.name).is_ok()
                     || self.database.is_elsewhere_with_majority(&info.name))
         };
-        match listed.filter(is_usable).map(|info| self.archive_all_of(&info, false)) {
+        // A new graph may have no backup yet.
+        match listed.filter(is_usable).map(|info| self.archive_all_of(&info, true)) {
             Some(Err(cause)) if request.as_of.is_none() && request.backup.is_none() => {
                 Err(format!("the archive lacks the last commits of graph `{}`: {cause}; name a moment or a backup", request.graph).into())
             }
@@ -515,6 +516,10 @@ impl Repositories for Backups {
 
     fn await_archive(&self, graph: &GraphInfo, needs_backup: bool) -> Result<(), RepositoryError> {
         self.archive_all_of(graph, needs_backup)
+    }
+
+    fn probe_archive(&self) {
+        self.configured().inspect(|status| status.probe());
     }
 
     fn record_holds(&self) -> Result<(), RepositoryError> {

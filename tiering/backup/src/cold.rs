@@ -24,7 +24,8 @@ impl Uploader<'_> {
         tiers: &Tiers,
         snapshot: &Snapshot,
     ) -> Result<Vec<StoredFile>> {
-        if tiers.files.is_empty() {
+        // The files that the members keep are in the graph's own store.
+        if tiers.in_stores().next().is_none() {
             return Ok(Vec::new());
         }
         let catalog = Catalog::read(self.repository)?;
@@ -38,9 +39,9 @@ impl Uploader<'_> {
             .flatten();
         let mut earlier: HashMap<_, _> = earlier.map(|file| (file.name.clone(), file)).collect();
         self.job
-            .expect(tiers.files.iter().map(|file| file.bytes).sum());
+            .expect(tiers.in_stores().map(|file| file.bytes).sum());
         let mut files = Vec::new();
-        for file in &tiers.files {
+        for file in tiers.in_stores() {
             let name = format!("{COLD_PREFIX}{}", file.copy_name());
             let known = earlier
                 .remove(&name)
@@ -52,7 +53,7 @@ impl Uploader<'_> {
                         database
                             .cold_tier()?
                             .read_file(file)
-                            .map_err(|error| ColdTierError::Store(error.into()))
+                            .map_err(ColdTierError::from)
                     };
                     self.store_all(&read().map_err(DatabaseError::from)?)?
                 }

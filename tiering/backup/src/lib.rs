@@ -31,6 +31,7 @@ mod listing;
 mod metrics;
 mod name;
 mod prune;
+mod reach;
 mod remote;
 mod repository;
 mod restore;

@@ -18,6 +18,7 @@ use crate::catalog::Catalog;
 use crate::error::{BackupError, Result};
 use crate::index::line_of;
 use crate::name::{self, Time};
+use crate::reach::Reach;
 use crate::repository::Repository;
 
 /// How long a drop or a restore waits for the archive.
@@ -83,6 +84,7 @@ pub(crate) struct Status {
     /// Tells that a round of the archiver has ended.
     changed: Condvar,
     archiver: Waker,
+    reach: Arc<Reach>,
     cancel: CancelToken,
 }
 
@@ -96,6 +98,7 @@ impl Status {
                 .schedule
                 .archive_interval
                 .map(|_| name::age(state.archived)),
+            archive_reach: self.reach.state(),
             archive_gaps: state.gaps,
             failures: state.failures,
         }
@@ -111,6 +114,12 @@ impl Status {
             .changed
             .wait_while_until(&mut state, |state| state.rounds_ended < asked, deadline)
             .timed_out()
+    }
+
+    /// See [`Repositories::probe_archive`](retrograph_server::Repositories::probe_archive).
+    pub(crate) fn probe(&self) {
+        self.reach.want_probe();
+        self.archiver.wake();
     }
 
     /// Whether the log is being archived.
@@ -172,6 +181,7 @@ impl Service {
             }),
             changed: Condvar::new(),
             archiver: Waker::default(),
+            reach: Arc::default(),
             cancel: CancelToken::new(),
         };
         let status = Arc::new(status);
@@ -277,7 +287,7 @@ fn start_archiver(
         .at_fixed_rate()
         .with_last_round()
         .left_after(STOP_PATIENCE);
-    let mut archiver = Archiver::default();
+    let mut archiver = Archiver::new(Arc::clone(&status.reach));
     let mut connection = Connection::new(backups, status, "archive", "archiving the log");
     let work = move |round: &Round<'_>| archive(&mut connection, &mut archiver, round.is_last);
     backups
@@ -306,7 +316,15 @@ fn archive(
         };
         let begun = name::now();
         let outcome = may_write(&backups.database).then(|| {
-            connection.attempt(|repository| archiver.round(&backups.database, repository))
+            status.reach.begin(0);
+            // A graph that cannot be opened, or that has another history, is no fault of the way to the repository.
+            let mut is_own_fault = false;
+            let outcome = connection.attempt(|repository| {
+                let round = archiver.round(&backups.database, repository);
+                round.inspect_err(|error| is_own_fault = !matches!(error, BackupError::Store(_)))
+            });
+            status.reach.end(outcome.is_err() && !is_own_fault);
+            outcome
         });
         let mut state = status.state.lock();
         (state.runs, state.gaps) = (archiver.runs.clone(), archiver.gaps);

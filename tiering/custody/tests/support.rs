@@ -361,10 +361,18 @@ impl Site {
             self.database.graph(graph).unwrap(),
             ColdStore::new(Credentials::default(), CacheSettings::default()),
         );
-        Mover::new(&graph, &cold, &self.url("cold"), &|_| true)
-            .unwrap()
-            .advance(until)
-            .unwrap();
+        let holder = self
+            .database
+            .cold_holder(self.database.group_number(&graph).unwrap(), &graph);
+        Mover::new(
+            &holder,
+            &cold,
+            &retrograph_server::ColdPlace::at(&self.url("cold")),
+            &|_| true,
+        )
+        .unwrap()
+        .advance(until)
+        .unwrap();
         graph.sweep(&|| true).unwrap();
     }
 

@@ -193,7 +193,7 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
         } => join(data, &address, &authority, &member),
         ClusterAction::Recover => recover(data),
         ClusterAction::Status { output, .. } => {
-            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version, isDrained";
+            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version, isDrained, archiveLagMs";
             ask(place, text.to_owned(), output)
         }
         ClusterAction::RecoverGraph { graph, .. } => {
@@ -347,12 +347,15 @@ fn recover(data: &Path) -> Result<(), Failure> {
     let graphs = Database::recover_cluster(data, &Opening::default(), handle)?;
     // Those of the old cluster cannot reach it any more.
     leave(data, &authority, &credentials)?;
-    let kept = graphs.iter().map(|(name, version, time)| match version.0 {
-        0 => format!("\n  {name}: empty"),
-        _ => format!(
-            "\n  {name}: up to version {version} of {}",
-            format_instant(*time)
-        ),
+    let kept = graphs.iter().map(|it| {
+        let state = match it.version.0 {
+            0 => "empty".to_owned(),
+            version => format!("up to version {version} of {}", format_instant(it.time)),
+        };
+        match it.dropped_entries {
+            0 => format!("\n  {}: {state}", it.graph),
+            count => format!("\n  {}: {state}, without {count} later log entries that are not known to be committed", it.graph),
+        }
     });
     terminal::remark(&format!(
         "{} is the only member of a new cluster now. What was acknowledged later is lost:{}\n\

@@ -59,7 +59,7 @@ fn confirm(copy: &Path) -> Result<(), Failure> {
         activity: Some("keep all history in this copy".into()),
         ..CommitInfo::default()
     };
-    let text = "MATCH (g:Graph) REMOVE g.coldStore, g.hotRetention, g.retention";
+    let text = "CALL () { MATCH (s:FormerColdStore) DELETE s } MATCH (g:Graph) REMOVE g.coldStore, g.hotRetention, g.retention";
     database
         .change_records(&author, |records| records.run(text, []))
         .and_then(|_| database.confirm_restore(author))

@@ -58,6 +58,18 @@ pub struct BackupJob {
     pub outcome: Option<Result<String, String>>,
 }
 
+/// Whether a member can write to the archive.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ArchiveReach {
+    /// It has written nothing in the last seconds, and has not failed for long.
+    #[default]
+    Unknown,
+    /// It has written in the last seconds.
+    Writes,
+    /// Its attempts have failed, or have had no answer, for some seconds.
+    Fails,
+}
+
 /// The state of the configured repository, as this member knows it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BackupStatistics {
@@ -67,6 +79,8 @@ pub struct BackupStatistics {
     pub interval: Duration,
     /// For how long commits of the graphs that this member leads may be missing in the archive; none without an archive.
     pub archive_lag: Option<Duration>,
+    /// Whether this member can write to the archive.
+    pub archive_reach: ArchiveReach,
     /// How often the log was gone before it was archived.
     pub archive_gaps: u64,
     /// The automatic backups, prunes and uploads of log that have failed.
@@ -118,6 +132,9 @@ pub trait Repositories: Send + Sync {
         graph: &crate::GraphInfo,
         needs_backup: bool,
     ) -> Result<(), RepositoryError>;
+
+    /// Has the archiver write soon, even without entries, so that [its reach](ArchiveReach) becomes known.
+    fn probe_archive(&self);
 
     /// Tells all repositories that this member has used which legal holds are in force.
     ///

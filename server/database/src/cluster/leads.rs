@@ -39,6 +39,8 @@ pub struct OtherMembers {
     pub absent: BTreeSet<MemberId>,
     /// The members that are up and follow `system`.
     pub in_touch: BTreeSet<MemberId>,
+    /// The members that can write to the repository, while this one cannot.
+    pub stand_ins: BTreeSet<MemberId>,
     /// Whether the leader of the cluster says that this member does not answer.
     pub is_unheard_by_leader: bool,
     /// Whether all of them wait for the leases of the others when they change rights.

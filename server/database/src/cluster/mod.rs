@@ -9,7 +9,8 @@ pub(crate) mod leads;
 pub(crate) mod member;
 pub(crate) mod moving;
 pub(crate) mod placement;
-mod recovery;
+pub(crate) mod recovery;
+pub(crate) mod uncommitted;
 mod withdrawal;
 
 use std::collections::BTreeSet;

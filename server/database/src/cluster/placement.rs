@@ -231,8 +231,10 @@ impl Database {
             .member
             .as_ref()
             .is_some_and(|own| drained.contains(&own.id));
-        let mut others = holders.keys().filter(|id| !drained.contains(id));
-        Ok(others.next().copied().filter(|_| is_drained))
+        let others = self.leads.others();
+        let is_next =
+            |id: &&MemberId| !drained.contains(id) && (is_drained || others.stand_ins.contains(id));
+        Ok(holders.keys().find(is_next).copied())
     }
 
     /// Opens the graphs there are, and removes those that were dropped. One that cannot be opened does not keep it from

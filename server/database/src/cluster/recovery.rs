@@ -11,11 +11,12 @@ use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_raft::LogError;
 use retrograph_raft::{
     Answering, GroupId, GroupOptions, LogOptions, LogStore, MemberId, Peer, Request, Transport,
-    TransportError, take_over,
+    TransportError, take_over, voters,
 };
 use tokio::runtime::Handle;
 
 use super::member::{Member, MemberIdentity};
+use super::uncommitted::{self, Dropped};
 use super::{FIRST_ELECTION_TIME, PAUSE};
 use crate::data_dir::{DataDir, DataDirError, write_durably};
 use crate::database::{Database, DatabaseError, OpenOptions, Turning};
@@ -79,10 +80,39 @@ pub(crate) fn take_over_all(
     Ok(kept)
 }
 
+/// See [`uncommitted`].
+fn drop_from_large_groups(directory: &DataDir, member: MemberId) -> Result<Dropped, DatabaseError> {
+    let log = LogStore::open(directory.log(), LogOptions::default()).map_err(|source| {
+        DatabaseError::Log {
+            directory: directory.path().display().to_string(),
+            source,
+        }
+    })?;
+    uncommitted::drop_all(
+        directory,
+        &log,
+        member,
+        |group| Ok(voters(&log, group)? > 3),
+    )
+}
+
+/// What a recovery has left of a graph.
+#[derive(Clone, Debug)]
+pub struct Recovered {
+    /// Its name.
+    pub graph: Arc<str>,
+    /// Its latest version.
+    pub version: Version,
+    /// The time of its last entry.
+    pub time: SystemTime,
+    /// How many later entries the member had that are not known to be committed.
+    pub dropped_entries: u64,
+}
+
 impl Database {
     /// Makes a new cluster of one member whose others are gone for good. It keeps what it has; what the others
     /// acknowledged without it is lost, so they must not run any more. Its graphs begin new incarnations, because the
-    /// numbers of the lost versions are given again. Returns the graphs with their latest versions.
+    /// numbers of the lost versions are given again. Returns what is left of each graph.
     ///
     /// # Errors
     /// If it belongs to no cluster, or another process has it open.
@@ -90,7 +120,7 @@ impl Database {
         path: &Path,
         options: &OpenOptions,
         runtime: Handle,
-    ) -> Result<Vec<(Arc<str>, Version, SystemTime)>, DatabaseError> {
+    ) -> Result<Vec<Recovered>, DatabaseError> {
         let Some(MemberIdentity { id, address }) = MemberIdentity::read(path)? else {
             let path = path.to_owned();
             return Err(DataDirError::OfNoMember { path }.into());
@@ -99,6 +129,7 @@ impl Database {
         let (directory, unfinished) = (DataDir::open(path, false)?, path.join(UNFINISHED_FILE));
         let unwritten = |error| DataDirError::io("write", &unfinished, error);
         write_durably(path, &unfinished, b"").map_err(unwritten)?;
+        let dropped = drop_from_large_groups(&directory, id)?;
         let kept = take_over_all(&directory, id, &address)?.into_iter();
         let (cause, parent) = (Cause::Recover, None);
         let due = kept.map(|(group, kept)| {
@@ -152,7 +183,12 @@ impl Database {
             }
             let applied = graph.applied();
             if !info.is_internal() {
-                graphs.push((info.name, applied.version, applied.time));
+                graphs.push(Recovered {
+                    dropped_entries: dropped.get(&GroupId(info.group)).copied().unwrap_or(0),
+                    graph: info.name,
+                    version: applied.version,
+                    time: applied.time,
+                });
             }
         }
         database.flush()?;

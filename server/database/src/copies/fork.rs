@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use retrograph_engine::functions::version_named;
 use retrograph_engine::{Collected, Parameters, QueryError, RunOptions};
+use retrograph_graph::cold::MEMBERS;
 use retrograph_graph::entry::INCARNATION_LEVEL;
 use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
@@ -28,6 +29,7 @@ use super::changes::NewCopy;
 use super::origin::Origin;
 use crate::cluster::fork_copies::CopyOrder;
 use crate::cluster::{FIRST_ELECTION_TIME, PAUSE};
+use crate::cold::ColdPlace;
 use crate::database::{Database, DatabaseError};
 use crate::graphs::check_name;
 use crate::registry::{self, GraphInfo, RegistryError, doing};
@@ -126,7 +128,7 @@ impl Database {
         let origin = Origin::find(self, source, &parent)?;
         let incarnation_entry =
             self.incarnation_entry_of_copy(source, origin, &parent, &original)?;
-        self.check_bequest(&parent, origin)?;
+        let cold_place = self.check_bequest(&parent, origin)?;
         let incarnation = original.identity().map_or(1, |of| of.incarnation + 1);
         // A fork does not show who asked what of its parent. A restored graph is the same one to its users.
         let own_since = match std::ptr::eq(self, source) {
@@ -145,7 +147,7 @@ impl Database {
 
         // Nobody knows of it yet, and others need not wait.
         let made = copied.and_then(|fork| {
-            self.adopt_cold_files(&fork, source)?;
+            self.adopt_cold_files((info.group, &fork), source, cold_place.as_ref(), &by)?;
             // The holds of a parent stay with it. A restored graph is the same graph, and keeps them.
             for hold in fork.holds().iter().filter(|_| std::ptr::eq(self, source)) {
                 fork.release_hold(&hold.id)
@@ -221,8 +223,13 @@ impl Database {
         }))
     }
 
-    /// Refuses a copy that could not keep the residency or the policies of its origin here, before anything is copied.
-    fn check_bequest(&self, parent: &GraphInfo, origin: Origin<'_>) -> Result<(), DatabaseError> {
+    /// Refuses a copy that could not keep the residency or the policies of its origin here, before anything is copied. Returns the
+    /// place that it gets for its cold files.
+    fn check_bequest(
+        &self,
+        parent: &GraphInfo,
+        origin: Origin<'_>,
+    ) -> Result<Option<ColdPlace>, DatabaseError> {
         let bequest = self
             .records()
             .and_then(|records| origin.bequest(&records, parent.group));
@@ -230,10 +237,13 @@ impl Database {
         let residency =
             Vec::from_value(&bequest.settings.property("residency")).unwrap_or_default();
         self.check_region_of_copy(&parent.name, &residency)?;
-        match bequest.policies.is_empty() && residency.is_empty() {
-            true => Ok(()),
-            false => self.require_system_format(POLICY_FORMAT),
+        if !(bequest.policies.is_empty() && residency.is_empty()) {
+            self.require_system_format(POLICY_FORMAT)?;
         }
+        let place =
+            ColdPlace::of(ColdPlace::PROPERTIES.map(|name| bequest.settings.property(name)));
+        // The stores of a graph from another database may be anywhere.
+        Ok(place.or_else(|| (!residency.is_empty()).then(|| ColdPlace::at(MEMBERS))))
     }
 
     /// Whether a commit of a graph is one of a group here, too, and with it all before it.

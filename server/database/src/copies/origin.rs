@@ -11,6 +11,7 @@ use retrograph_graph::value::Value;
 use super::denials::with_denials;
 use super::lineage::Lineage;
 use super::{Policies, Settings, int};
+use crate::cold::ColdPlace;
 use crate::database::Database;
 use crate::registry::policies::{self, StoredPolicy};
 use crate::registry::{GraphInfo, RegistryError, key, nodes, property};
@@ -108,7 +109,9 @@ impl<'b> Origin<'b> {
                     |policy: &StoredPolicy| covering.iter().any(|group| policy.is_of(*group));
                 Ok(Bequest {
                     // The members and the cold store are those of another database.
-                    settings: settings.of_copy(&["members", "hotRetention", "coldStore"]),
+                    settings: settings.of_copy(
+                        &[&["members", "hotRetention"][..], &ColdPlace::PROPERTIES].concat(),
+                    ),
                     policies: as_own(with_denials(&stored, group, lineage.sources_of(group))),
                     former_policies: former_policies.into_iter().filter(is_covering).collect(),
                 })

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use retrograph_engine::functions::instant_utc;
-use retrograph_errors::ErrorCode;
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::GraphError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::StoreError;
@@ -13,6 +14,7 @@ use retrograph_graph::value::text::to_text;
 use retrograph_raft::{LogError, MemberId};
 
 use super::{NAME_BYTES_MAX, SYSTEM};
+use crate::cold::ColdTierError;
 use crate::copies::ForkError;
 use crate::data_dir::DataDirError;
 use crate::group::FlushError;
@@ -33,7 +35,7 @@ pub enum DatabaseError {
         name: String,
         /// The cause.
         #[source]
-        source: Box<retrograph_engine::QueryError>,
+        source: Box<QueryError>,
     },
     /// A graph cannot be dropped.
     #[error(
@@ -271,11 +273,14 @@ pub enum DatabaseError {
         instant: SystemTime,
     },
     /// An option of a retention is unknown or wrong.
-    #[error("the options of a retention are `deletes` and `acceptLoss`, each true or false")]
+    #[error(
+        "the options of a retention are `deletes` and `acceptLoss`, each true or false, and with the URL of a store also `encrypt`, true or \
+         false, and `region`, a string"
+    )]
     RetentionOption,
     /// Cold history cannot be set up, copied or shared.
     #[error(transparent)]
-    Cold(#[from] crate::cold::ColdTierError),
+    Cold(#[from] ColdTierError),
     /// There is no other signing key.
     #[error("the key that signs receipts cannot be changed: {0}")]
     Key(String),
@@ -458,8 +463,17 @@ impl DatabaseError {
             | Self::NotArchived { .. }
             | Self::NotCopied { .. }
             | Self::Thread(_) => ErrorCode::Unavailable,
+            Self::Cold(ColdTierError::Unreachable(_)) => ErrorCode::Unavailable,
             _ => ErrorCode::ArgumentError,
         }
+    }
+}
+
+impl From<DatabaseError> for QueryError {
+    fn from(error: DatabaseError) -> Self {
+        RuntimeError::argument(chain(&error))
+            .with_code(error.code())
+            .into()
     }
 }
 

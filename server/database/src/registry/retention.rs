@@ -11,6 +11,8 @@ use retrograph_graph::{CommitInfo, Graph};
 use retrograph_raft::GroupId;
 
 use super::{GROUP, GraphInfo, LABEL, RegistryError, change, key, nodes, property};
+use crate::cold::ColdPlace;
+use crate::typed_records::Field as _;
 
 /// The periods of one graph, in microseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -19,8 +21,8 @@ pub(crate) struct Periods {
     pub total: Option<i64>,
     /// For how long it stays hot, if the graph has a store; none for ever.
     pub hot: Option<i64>,
-    /// The URL of the store for cold files.
-    pub store: Option<Arc<str>>,
+    /// Where its cold files go.
+    pub store: Option<ColdPlace>,
 }
 
 impl Periods {
@@ -41,12 +43,22 @@ pub(crate) fn set(
     periods: Periods,
     by: CommitInfo,
 ) -> Result<(), RegistryError> {
-    let text = "MATCH (g:Graph {name: $name}) SET g.retention = $total, g.hotRetention = $hot, g.coldStore = $store";
+    let text = "MATCH (g:Graph {name: $name}) SET g.retention = $total, g.hotRetention = $hot, g.coldStore = $store, \
+                g.coldRegion = $region, g.coldPlain = $plain";
+    let place = periods.store.as_ref();
     let parameters = [
         ("name", Value::String(Arc::clone(&info.name))),
         ("total", periods.total.map_or(Value::Null, Value::Int)),
         ("hot", periods.hot.map_or(Value::Null, Value::Int)),
-        ("store", periods.store.map_or(Value::Null, Value::String)),
+        ("store", place.map(|it| Arc::clone(&it.url)).to_value()),
+        ("region", place.and_then(|it| it.region.clone()).to_value()),
+        (
+            "plain",
+            place
+                .is_some_and(|it| !it.is_encrypted)
+                .then_some(true)
+                .to_value(),
+        ),
     ];
     change(engine, system, by, text, parameters)
 }
@@ -54,10 +66,10 @@ pub(crate) fn set(
 /// The periods of the graphs that do not keep all their history hot.
 pub(crate) fn all(system: &Arc<Graph>) -> Result<HashMap<GroupId, Periods>, RegistryError> {
     let read = system.read_latest();
-    let [group, total, hot, store] =
-        [GROUP, "retention", "hotRetention", "coldStore"].map(|name| key(&read, name));
+    let [group, total, hot] = [GROUP, "retention", "hotRetention"].map(|name| key(&read, name));
+    let place = ColdPlace::PROPERTIES.map(|name| key(&read, name));
     let mut all = HashMap::new();
-    if total.or(store).is_none() {
+    if total.or(place[0]).is_none() {
         return Ok(all);
     }
     for node in nodes(&read, LABEL)? {
@@ -70,14 +82,11 @@ pub(crate) fn all(system: &Arc<Graph>) -> Result<HashMap<GroupId, Periods>, Regi
                 },
             )
         };
+        let [url, region, plain] = place.map(|key| property(&read, node.into(), key));
         let periods = Periods {
             total: integer(total)?,
             hot: integer(hot)?,
-            store: if let Value::String(url) = property(&read, node.into(), store)? {
-                Some(url)
-            } else {
-                None
-            },
+            store: ColdPlace::of([url?, region?, plain?]),
         };
         if let Some(group) = integer(group)?.filter(|_| periods != Periods::default()) {
             all.insert(GroupId(group.cast_unsigned()), periods);

@@ -15,6 +15,7 @@
 //! incarnation := see that module                    a new incarnation or salt key
 //! format  := number                                the store format that a program has to know from here on
 //! tier    := see the cold module                   files of the cold tier
+//! piece   := sha256(32) offset bytes…              a piece of a cold file that the members keep
 //! hold    := id case version description…          a legal hold
 //! release := id                                    the end of a hold
 //! redaction := header(length before) secret(32) record…     a commit that removes values; see that module
@@ -58,7 +59,7 @@ pub const FORMAT: u8 = 2;
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
 /// 10: no new entry, but the store format of aliases.
-/// 11: redactions, commits that carry their salts, and the store format of separate duties.
+/// 11: redactions, commits that carry their salts, keys and pieces of cold files, and the store format of separate duties.
 pub const LEVEL: u32 = 11;
 
 /// The level of [incarnation entries](super::incarnation).
@@ -90,6 +91,7 @@ const HOLD: u8 = 14;
 const RELEASE: u8 = 15;
 pub(crate) const REDACTION: u8 = 16;
 const OPENINGS: u8 = 17;
+const COLD_PIECE: u8 = 18;
 
 /// Set in the kind of a commit that carries its salt.
 const SALTED: u8 = 0x80;
@@ -198,6 +200,15 @@ pub enum Entry<'a> {
     RequiredFormat(u32),
     /// Rows become cold, or cold files are replaced.
     Tier(TierChange),
+    /// Bytes of a cold file that the members are to keep. They count only if the next change of tiers names the file.
+    ColdPiece {
+        /// The hash of the file.
+        sha256: [u8; 32],
+        /// Where the bytes stand in it.
+        offset: u64,
+        /// The bytes.
+        bytes: &'a [u8],
+    },
     /// A legal hold begins.
     Hold(Hold),
     /// The hold of this id ends.
@@ -233,6 +244,7 @@ impl<'a> Entry<'a> {
             Self::Incarnation(_) => INCARNATION,
             Self::RequiredFormat(_) => REQUIRED_FORMAT,
             Self::Tier(_) => TIER,
+            Self::ColdPiece { .. } => COLD_PIECE,
             Self::Hold(_) => HOLD,
             Self::Release(_) => RELEASE,
             Self::Redaction { .. } => REDACTION,
@@ -322,6 +334,15 @@ impl<'a> Entry<'a> {
             Self::Lead => {}
             Self::Incarnation(incarnation_entry) => incarnation_entry.encode(&mut out),
             Self::Tier(change) => change.encode(&mut out),
+            Self::ColdPiece {
+                sha256,
+                offset,
+                bytes,
+            } => {
+                out.extend_from_slice(sha256);
+                put_u64(*offset, &mut out);
+                out.extend_from_slice(bytes);
+            }
             Self::Hold(hold) => hold.encode(&mut out),
             Self::Release(id) => put_bytes(id.as_bytes(), &mut out),
             Self::RequiredFormat(format) => put_u64(u64::from(*format), &mut out),
@@ -407,6 +428,11 @@ impl<'a> Entry<'a> {
             LEAD => Self::Lead,
             INCARNATION => Self::Incarnation(IncarnationEntry::decode(&mut reader)?),
             TIER => Self::Tier(TierChange::decode(&mut reader)?),
+            COLD_PIECE => Self::ColdPiece {
+                sha256: reader.array("hash of a cold file")?,
+                offset: reader.varint("offset of a piece")?,
+                bytes: reader.rest(),
+            },
             HOLD => Self::Hold(Hold::decode(&mut reader)?),
             RELEASE => Self::Release(read_text(&mut reader, "id of a hold")?),
             REQUIRED_FORMAT => Self::RequiredFormat(reader.varint_u32("store format")?),

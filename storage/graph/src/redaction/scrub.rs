@@ -58,7 +58,11 @@ impl Graph {
             return Ok(true);
         }
         replica.sweep(go_on)?;
-        if !(go_on() && replica.destroy_keys(go_on)? && replica.destroy_salts(go_on)?) {
+        if !(go_on()
+            && replica.remove_released_files()?
+            && replica.destroy_keys(go_on)?
+            && replica.destroy_salts(go_on)?)
+        {
             return Ok(false);
         }
         replica.remove_fingerprints(None);

@@ -95,6 +95,7 @@ impl Replica {
 
     pub fn sweep(&self, go_on: &dyn Fn() -> bool) -> Result<u64, GraphError> {
         let _alone = self.cold.sweeping.lock();
+        self.remove_released_files()?;
         let (horizon, tiers) = (self.horizon(), self.cold.tiers());
         let store = self.store.as_ref();
         let is_swept = read_version(store, &SWEPT_KEY)? >= horizon;

@@ -42,6 +42,7 @@ pub(super) fn encode(
 ) -> Result<Encoded, Malformed> {
     let mut footer = Footer {
         format: FORMAT,
+        salt: hex::encode(rand::random::<[u8; 16]>()),
         ..Footer::default()
     };
     let mut writer = match table {

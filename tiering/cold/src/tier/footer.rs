@@ -17,6 +17,9 @@ pub(super) type Malformed = Box<dyn std::error::Error + Send + Sync>;
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Footer {
     pub format: u32,
+    /// Random text, so that the hash of the footer, which auditors can read, confirms no guess of the rows.
+    #[serde(default)]
+    pub salt: String,
     /// One for each row group.
     pub blocks: Vec<BlockEntry>,
     /// A Roaring bitmap of the ids in the keys, in Base64.

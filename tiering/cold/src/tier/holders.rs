@@ -1,28 +1,27 @@
 //! Who needs which cold file, kept in the object store itself so that it holds across members, forks and clusters.
 //!
 //! ```text
-//! holders/<graph>-<incarnation>/<leaves>-<root>-<random>   the names of the files that a graph needs, as JSON
-//! trash/<due>-<random>                                     the names of files that a graph has let go of
+//! holders/<graph>-<incarnation>/<leaves>-<root>-<random>-<timeline>-<group>-<time>   the files that a graph needs, as JSON
+//! trash/<due>-<random>                                                               the files that a graph has let go of
 //! ```
 //!
 //! A graph writes its list before the log names a new file, and removes its older lists afterwards. A file that it no longer
 //! needs goes to the trash. Once that is due, the file is deleted unless some list names it.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use retrograph_graph::Graph;
 use retrograph_graph::clock::{Clock as _, MachineClock};
 use retrograph_graph::cold::{ColdError, ColdFile};
+use retrograph_graph::ids::SystemTime;
 use retrograph_objects::Objects;
+use retrograph_server::Holder;
 
 use super::mover::TierError;
 use super::store::ColdStore;
 
-const HOLDERS: &str = "holders";
+pub(super) const HOLDERS: &str = "holders";
 pub(super) const TRASH: &str = "trash";
 
 pub(super) type Names = BTreeSet<String>;
@@ -40,15 +39,21 @@ pub(super) fn unique() -> String {
     hex::encode(rand::random::<[u8; 8]>())
 }
 
-/// The names of some files, by store.
-pub(super) fn by_store<'f>(files: impl Iterator<Item = &'f ColdFile>) -> BTreeMap<Arc<str>, Names> {
-    let mut all = BTreeMap::<_, Names>::new();
-    for file in files {
-        all.entry(Arc::clone(&file.store))
-            .or_default()
-            .insert(file.name.to_string());
-    }
-    all
+/// The object stores in which a graph has files.
+pub(super) fn stores_of(graph: &Graph) -> BTreeSet<Arc<str>> {
+    graph
+        .tiers()
+        .in_stores()
+        .map(|file| Arc::clone(&file.store))
+        .collect()
+}
+
+pub(super) fn names_in(objects: &Objects, folder: &str) -> Result<Vec<String>, TierError> {
+    Ok(objects
+        .list(folder)?
+        .into_iter()
+        .map(|object| object.name)
+        .collect())
 }
 
 pub(super) fn write_list(objects: &Objects, name: &str, names: &Names) -> Result<(), TierError> {
@@ -68,9 +73,23 @@ pub(super) fn read_list(objects: &Objects, name: &str) -> Result<Option<Names>, 
     Ok(objects.get(name, None)?.map(read).transpose()?)
 }
 
-/// Whether a list was written at a state that this graph has had. Two copies of one backup share their folder, but not that.
+/// The names in some lists. A list that has been removed adds none.
+pub(super) fn read_lists(objects: &Objects, lists: &[String]) -> Result<Names, TierError> {
+    let mut names = Names::new();
+    for list in lists {
+        names.extend(read_list(objects, list)?.unwrap_or_default());
+    }
+    Ok(names)
+}
+
+/// The parts of the name of a list, without its folders.
+fn parts_of(list: &str) -> impl Iterator<Item = &str> {
+    list.rsplit('/').next().unwrap_or_default().split('-')
+}
+
+/// Whether a list was written at a state that this graph has had. Two plain copies of a graph share their folder, but not that.
 fn is_own(graph: &Graph, list: &str, leaves_max: u64) -> bool {
-    let mut parts = list.rsplit('/').next().unwrap_or_default().split('-');
+    let mut parts = parts_of(list);
     let leaves = parts
         .next()
         .and_then(|leaves| leaves.parse().ok())
@@ -79,140 +98,163 @@ fn is_own(graph: &Graph, list: &str, leaves_max: u64) -> bool {
     root.is_some_and(|root| parts.next() == Some(&root.to_string()))
 }
 
-impl ColdStore {
-    /// Writes the lists of a graph: its files, and some that it is about to record. Returns the lists with their stores.
-    pub(super) fn hold(&self, graph: &Graph, coming: &[ColdFile]) -> Result<Vec<Held>, TierError> {
-        // The head is taken first, so that a list is never older than its name says.
-        let (leaves, root) = graph.ledger_root();
-        let (tiers, mut held) = (graph.tiers(), Vec::new());
-        for (store, names) in by_store(tiers.files.iter().map(Arc::as_ref).chain(coming)) {
-            let objects = self.objects(&store, true)?;
-            let list = format!(
-                "{HOLDERS}/{}/{leaves:020}-{root}-{}",
-                folder_of(graph),
-                unique()
-            );
-            write_list(&objects, &list, &names)?;
-            held.push(Held {
-                objects,
-                list,
-                leaves,
-                names,
-            });
-        }
-        Ok(held)
-    }
+/// The timeline and the group of the graph that wrote a list, and when it did. Releases before format 11 did not say.
+pub(super) fn writer_of(list: &str) -> Option<(&str, u64, SystemTime)> {
+    let mut parts = parts_of(list).skip(3);
+    Some((
+        parts.next()?,
+        parts.next()?.parse().ok()?,
+        SystemTime(parts.next()?.parse().ok()?),
+    ))
+}
 
+/// When the files in a list of the trash are due.
+pub(super) fn due_of(list: &str) -> Option<SystemTime> {
+    parts_of(list).next()?.parse().ok().map(SystemTime)
+}
+
+/// Writes the list of a graph in one store: its files there, and some that it is about to record. Returns the name of the list.
+pub(super) fn hold(
+    objects: &Objects,
+    holder: &Holder,
+    coming: &[&ColdFile],
+) -> Result<String, TierError> {
+    let Holder {
+        graph,
+        timeline,
+        group,
+    } = holder;
+    // The head is taken first, so that a list is never older than its name says.
+    let ((leaves, root), tiers) = (graph.ledger_root(), graph.tiers());
+    let files = tiers
+        .files
+        .iter()
+        .map(Arc::as_ref)
+        .chain(coming.iter().copied());
+    let names = files
+        .filter(|file| *file.store == *objects.url())
+        .map(|file| file.name.to_string());
+    let (folder, now) = (folder_of(graph), MachineClock.now().0);
+    let list = format!(
+        "{HOLDERS}/{folder}/{leaves:020}-{root}-{}-{timeline}-{group}-{now}",
+        unique()
+    );
+    write_list(objects, &list, &names.collect())?;
+    Ok(list)
+}
+
+/// Removes some lists, and puts the files that they name or that lie in their folders into the trash, except for the `needed` ones.
+pub(super) fn release(
+    objects: &Objects,
+    lists: &[String],
+    folders: &[&str],
+    needed: &Names,
+    due: SystemTime,
+) -> Result<(), TierError> {
+    let mut released = read_lists(objects, lists)?;
+    for folder in folders {
+        released.extend(names_in(objects, folder)?);
+    }
+    released.retain(|name| !needed.contains(name));
+    if !released.is_empty() {
+        write_list(
+            objects,
+            &format!("{TRASH}/{:020}-{}", due.0, unique()),
+            &released,
+        )?;
+    }
+    Ok(objects.delete(lists)?)
+}
+
+impl ColdStore {
     /// Renews the lists of a graph, puts what it no longer needs into the trash for a time, and empties the trash that is due.
     /// Files that an interrupted move has left behind go the same way. No move of the graph may be under way.
     ///
     /// # Errors
     /// A store cannot be read or written.
-    pub fn tidy(&self, graph: &Graph, delete_after: Duration) -> Result<(), TierError> {
-        let held = self.hold(graph, &[])?;
+    pub fn tidy(&self, holder: &Holder) -> Result<(), TierError> {
+        let (leaves, _) = holder.graph.ledger_root();
+        let stores = stores_of(&holder.graph)
+            .into_iter()
+            .map(|url| self.objects(&url, true));
+        let stores = stores.collect::<Result<Vec<_>, _>>()?;
         // Two URLs can name the same place, so each store is judged by all lists and names.
-        let names = Names::from_iter(held.iter().flat_map(|held| held.names.iter().cloned()));
-        let is_new = |list: &String| held.iter().any(|held| held.list == *list);
-        for &Held {
-            ref objects,
-            leaves,
-            ..
-        } in &held
-        {
-            let names_in = |folder: &str| {
-                Ok::<_, TierError>(objects.list(folder)?.into_iter().map(|object| object.name))
-            };
-            let mut older = Vec::from_iter(names_in(&format!("{HOLDERS}/{}", folder_of(graph)))?);
-            older.retain(|other| !is_new(other) && is_own(graph, other, leaves));
-            let mut released = Names::from_iter(names_in(&folder_of(graph))?);
-            for other in &older {
-                released.extend(read_list(objects, other)?.unwrap_or_default());
-            }
-            released.retain(|name| !names.contains(name));
-            if !released.is_empty() {
-                let due = MachineClock
-                    .now()
-                    .0
-                    .saturating_add(delete_after.as_micros().try_into().unwrap_or(i64::MAX));
-                write_list(
-                    objects,
-                    &format!("{TRASH}/{due:020}-{}", unique()),
-                    &released,
-                )?;
-            }
-            objects.delete(&older)?;
+        let new = stores.iter().map(|objects| hold(objects, holder, &[]));
+        let new = new.collect::<Result<Vec<_>, _>>()?;
+        for objects in &stores {
+            let mut older = own_lists(objects, &holder.graph, leaves)?;
+            older.retain(|list| !new.contains(list));
+            self.release_own(objects, &holder.graph, &older)?;
             empty_trash(objects)?;
         }
         Ok(())
     }
 
-    /// See [`ColdTier::adopt`](retrograph_server::ColdTier::adopt).
-    pub(super) fn adopt_files(&self, graph: &Graph, copies: &Path) -> Result<(), TierError> {
-        self.hold(graph, &[])?;
-        for file in &graph.tiers().files {
-            let objects = self.objects(&file.store, true)?;
-            let copy = copies.join(file.copy_name());
-            // What can be repaired is read in full. A fork has no copies, and must not wait for that.
-            let is_there = match copy.exists().then(|| self.read_back(file, &mut |_| ())) {
-                Some(Err(ColdError::Damaged { .. })) => false,
-                Some(read) => read.map(|()| true)?,
-                None => objects.size(&file.name)? == Some(file.bytes),
-            };
-            if is_there {
-                continue;
-            }
-            let problem = |problem: String| ColdError::Damaged {
-                file: file.url(),
-                problem,
-            };
-            let bytes = fs::read(&copy).map_err(|error| {
-                problem(format!(
-                    "is missing, and {} cannot be read: {error}",
-                    copy.display()
-                ))
-            })?;
-            super::store::check_hash(file, &bytes)?;
-            objects.delete(&[file.name.to_string()])?;
-            objects.create(&file.name, bytes)?;
-            self.read_back(file, &mut |_| ())?;
+    /// Lets go of all that a graph had in a store in which it has no file any more. No move of the graph may be under way.
+    ///
+    /// # Errors
+    /// The store cannot be read or written.
+    pub fn leave(&self, graph: &Graph, objects: &Objects) -> Result<(), TierError> {
+        let lists = own_lists(objects, graph, graph.ledger_root().0)?;
+        // If a list names a present file, the graph still uses the store, perhaps by another URL.
+        match lists.is_empty() || !read_lists(objects, &lists)?.is_disjoint(&names_of(graph)) {
+            true => Ok(()),
+            false => self.release_own(objects, graph, &lists),
         }
-        Ok(())
+    }
+
+    fn release_own(
+        &self,
+        objects: &Objects,
+        graph: &Graph,
+        lists: &[String],
+    ) -> Result<(), TierError> {
+        let due = self.due_after(MachineClock.now());
+        release(objects, lists, &[&folder_of(graph)], &names_of(graph), due)
     }
 }
 
-/// The list of a graph in one store.
-pub(super) struct Held {
-    objects: Objects,
-    list: String,
-    /// The size of the ledger when it was written.
-    leaves: u64,
-    names: Names,
+fn names_of(graph: &Graph) -> Names {
+    graph
+        .tiers()
+        .files
+        .iter()
+        .map(|file| file.name.to_string())
+        .collect()
+}
+
+fn own_lists(objects: &Objects, graph: &Graph, leaves_max: u64) -> Result<Vec<String>, TierError> {
+    let mut lists = names_in(objects, &format!("{HOLDERS}/{}", folder_of(graph)))?;
+    lists.retain(|list| is_own(graph, list, leaves_max));
+    Ok(lists)
+}
+
+/// The files that any list names; none if a list was replaced meanwhile, because the listing may lack its successor.
+pub(super) fn needed_files(objects: &Objects) -> Result<Option<Names>, TierError> {
+    let mut needed = Names::new();
+    for list in names_in(objects, HOLDERS)? {
+        let Some(names) = read_list(objects, &list)? else {
+            return Ok(None);
+        };
+        needed.extend(names);
+    }
+    Ok(Some(needed))
 }
 
 pub(super) fn empty_trash(objects: &Objects) -> Result<(), TierError> {
-    let now = format!("{TRASH}/{:020}.", MachineClock.now().0);
-    let due = Vec::from_iter(
-        objects
-            .list(TRASH)?
-            .into_iter()
-            .map(|object| object.name)
-            .filter(|name| *name < now),
-    );
-    let mut unwanted = Names::new();
-    for list in &due {
-        unwanted.extend(read_list(objects, list)?.unwrap_or_default());
-    }
-    if due.is_empty() {
+    let mut due = names_in(objects, TRASH)?;
+    due.retain(|list| due_of(list).is_some_and(|due| due <= MachineClock.now()));
+    let unwanted = read_lists(objects, &due)?;
+    let Some(needed) = (!due.is_empty())
+        .then(|| needed_files(objects))
+        .transpose()?
+        .flatten()
+    else {
         return Ok(());
-    }
-    for list in objects.list(HOLDERS)? {
-        // A list that has just been replaced has a successor that this listing may lack.
-        let Some(needed) = read_list(objects, &list.name)? else {
-            return Ok(());
-        };
-        unwanted.retain(|name| !needed.contains(name));
-    }
-    unwanted.retain(|name| name.ends_with(".parquet"));
-    objects.delete(&Vec::from_iter(unwanted))?;
+    };
+    let is_cold_file = |name: &&String| name.trim_end_matches(".enc").ends_with(".parquet");
+    objects.delete(&Vec::from_iter(
+        unwanted.difference(&needed).filter(is_cold_file).cloned(),
+    ))?;
     Ok(objects.delete(&due)?)
 }

@@ -3,11 +3,14 @@
 //! A [`ColdStore`] reads the files for a graph, and a [`Mover`] writes them. [`Feature`] gives both to a database.
 //! `docs/internals/cold-tier.md` describes the design.
 
+mod adoption;
 mod cache;
+mod cipher;
 mod columns;
 mod decode;
 mod encode;
 mod footer;
+mod former;
 mod holders;
 mod metrics;
 mod mover;

@@ -1,4 +1,4 @@
-//! Moves the old rows of a graph into cold files, and merges small files.
+//! Moves the old rows of a graph into cold files, merges small files, and brings files from other places.
 //!
 //! The leader writes a file, reads it back, and compares its rows with those that went in. Only then does it record the file
 //! in the log. Whatever interrupts this, the log names either all files of a step or none, and a second attempt begins with
@@ -12,16 +12,18 @@ use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdTable, TierChange};
 use retrograph_graph::encoding::record::{RecordRef, encode_record};
 use retrograph_graph::ids::Version;
 use retrograph_graph::rows::closed::segment_offset;
+use retrograph_graph::rows::meta::COLD_KEY_FORMAT;
 use retrograph_graph::rows::prefix_end;
 use retrograph_graph::{CommitError, Graph, GraphError};
 use retrograph_objects::{ObjectError, Objects};
-use retrograph_server::DatabaseError;
+use retrograph_server::{ColdPlace, ColdTierError, DatabaseError, Holder};
 use sha2::{Digest as _, Sha256};
 
+use super::cipher::{content_bytes, encrypt};
 use super::encode::encode;
 use super::footer::Malformed;
-use super::holders::{folder_of, unique};
-use super::store::ColdStore;
+use super::holders::{folder_of, hold, unique};
+use super::store::{ColdStore, pass_blocks};
 
 /// A file ends at this many rows, or once its rows take this many bytes in memory.
 const FILE_ROWS_MAX: usize = 1 << 19;
@@ -77,6 +79,27 @@ pub enum TierError {
     Stopped,
 }
 
+impl TierError {
+    /// Whether a store or a leader is missing for the moment, so that another attempt may succeed.
+    pub(super) const fn is_passing(&self) -> bool {
+        matches!(
+            self,
+            Self::Object(ObjectError::Request { .. })
+                | Self::Cold(ColdError::Unreachable { .. })
+                | Self::Commit(CommitError::NotLeading)
+        )
+    }
+}
+
+impl From<TierError> for ColdTierError {
+    fn from(error: TierError) -> Self {
+        match error.is_passing() {
+            true => Self::Unreachable(error.into()),
+            false => Self::Store(error.into()),
+        }
+    }
+}
+
 /// What has been written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Moved {
@@ -90,9 +113,12 @@ pub struct Moved {
 
 /// Writes the cold files of a graph that this member leads.
 pub struct Mover<'a> {
+    holder: &'a Holder,
     graph: &'a Arc<Graph>,
     cold: &'a ColdStore,
-    objects: Objects,
+    place: ColdPlace,
+    /// The object store of that place; none if the members keep the files.
+    objects: Option<Objects>,
     go_on: &'a dyn Fn(Moved) -> bool,
     moved: Moved,
     /// The removals that the graph had before any row was read.
@@ -100,20 +126,24 @@ pub struct Mover<'a> {
 }
 
 impl<'a> Mover<'a> {
-    /// Writes to the object store at a URL. `go_on` is told the progress before each file and each entry of the log.
+    /// Writes to a place. `go_on` is told the progress before each file and each entry of the log.
     ///
     /// # Errors
     /// The URL is wrong, or there are no credentials for it.
     pub fn new(
-        graph: &'a Arc<Graph>,
+        holder: &'a Holder,
         cold: &'a ColdStore,
-        url: &str,
+        place: &ColdPlace,
         go_on: &'a dyn Fn(Moved) -> bool,
     ) -> Result<Self, TierError> {
+        let objects = (!place.is_of_members()).then(|| cold.objects(&place.url, true));
+        let graph = &holder.graph;
         Ok(Self {
+            holder,
             graph,
             cold,
-            objects: cold.objects(url, true)?,
+            place: possible(place, graph),
+            objects: objects.transpose()?,
             go_on,
             moved: Moved::default(),
             removals: graph.removals().count,
@@ -188,15 +218,46 @@ impl<'a> Mover<'a> {
             let added = self.write(table, [first.after, last.until], |visit| {
                 graph.pass_cold(files, visit)
             })?;
-            self.record(TierChange {
-                after: tiers.boundary,
-                boundary: tiers.boundary,
-                leaves: tiers.leaves,
-                added,
-                removed: files.iter().map(|file| file.sha256).collect(),
-            })?;
+            self.replace(files, added)?;
         }
         Ok(())
+    }
+
+    /// Brings the files to this place that lie in another one, or are not encrypted as this one wants.
+    ///
+    /// # Errors
+    /// See [`TierError`].
+    pub fn gather(&mut self) -> Result<(), TierError> {
+        for file in misplaced(&self.place, self.graph) {
+            let kept = self.graph.kept_files();
+            self.rewrite(
+                &file,
+                self.cold.content(&file, 0..content_bytes(&file), &kept)?,
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Replaces a file by one in this place that has the same content.
+    pub(super) fn rewrite(
+        &mut self,
+        file: &Arc<ColdFile>,
+        content: Vec<u8>,
+    ) -> Result<(), TierError> {
+        self.check_wanted()?;
+        let added = self.put(ColdFile::clone(file), content, &mut |_| ())?;
+        self.replace(std::slice::from_ref(file), vec![added])
+    }
+
+    fn replace(&self, files: &[Arc<ColdFile>], added: Vec<ColdFile>) -> Result<(), TierError> {
+        let tiers = self.graph.tiers();
+        self.record(TierChange {
+            after: tiers.boundary,
+            boundary: tiers.boundary,
+            leaves: tiers.leaves,
+            added,
+            removed: files.iter().map(|file| file.sha256).collect(),
+        })
     }
 
     /// Replaces a file that was written before a removal. A file without a removed row is only recorded again.
@@ -205,7 +266,7 @@ impl<'a> Mover<'a> {
         file: &Arc<ColdFile>,
         has_removed_rows: bool,
     ) -> Result<(), TierError> {
-        let (graph, tiers) = (self.graph, self.graph.tiers());
+        let graph = self.graph;
         let added = match has_removed_rows {
             true => self.write(file.table, [file.after, file.until], |visit| {
                 graph.pass_cold(std::slice::from_ref(file), visit)
@@ -215,13 +276,7 @@ impl<'a> Mover<'a> {
                 ..ColdFile::clone(file)
             }],
         };
-        self.record(TierChange {
-            after: tiers.boundary,
-            boundary: tiers.boundary,
-            leaves: tiers.leaves,
-            added,
-            removed: vec![file.sha256],
-        })
+        self.replace(std::slice::from_ref(file), added)
     }
 
     fn check_wanted(&self) -> Result<(), TierError> {
@@ -232,15 +287,23 @@ impl<'a> Mover<'a> {
 
     fn record(&self, change: TierChange) -> Result<(), TierError> {
         self.check_wanted()?;
-        self.cold.hold(self.graph, &change.added)?;
-        // Until now no list named them, so a former leader may have taken them for leftovers.
-        for file in &change.added {
-            if self.objects.size(&file.name)?.is_none() {
-                return Err(ColdError::Damaged {
-                    file: file.url(),
-                    problem: "is missing".to_owned(),
+        if let Some(objects) = &self.objects {
+            let new = Vec::from_iter(
+                change
+                    .added
+                    .iter()
+                    .filter(|file| *file.store == *objects.url()),
+            );
+            hold(objects, self.holder, &new)?;
+            // Until now no list named them, so a former leader may have taken them for leftovers.
+            for file in new {
+                if objects.size(&file.name)?.is_none() {
+                    return Err(ColdError::Damaged {
+                        file: file.url(),
+                        problem: "is missing".to_owned(),
+                    }
+                    .into());
                 }
-                .into());
             }
         }
         Ok(self.graph.change_tiers(change)?)
@@ -282,35 +345,25 @@ impl<'a> Mover<'a> {
         };
         let read = self.graph.read_latest();
         let encoded = encode(table, rows, &read.catalog()).map_err(unwritable)?;
-        let (sha256, bytes) = (
-            <[u8; 32]>::from(Sha256::digest(&encoded.bytes)),
-            encoded.bytes,
-        );
-        let folder = folder_of(self.graph);
-        let [first_key, last_key] = bounds(table, rows);
-        let file = ColdFile {
+        let (content, [first_key, last_key]) = (encoded.bytes, bounds(table, rows));
+        let described = ColdFile {
             table,
             after,
             until,
             rows: rows.len() as u64,
-            bytes: bytes.len() as u64,
             index_bytes: encoded.footer_bytes as u64,
-            sha256,
-            index_sha256: Sha256::digest(&bytes[bytes.len() - encoded.footer_bytes..]).into(),
-            store: self.objects.url().into(),
-            name: format!(
-                "{folder}/{}/{after}-{until}-{}.parquet",
-                table.name(),
-                unique()
-            )
-            .into(),
+            index_sha256: Sha256::digest(&content[content.len() - encoded.footer_bytes..]).into(),
             first_key,
             last_key,
             removals: self.removals,
+            bytes: 0,
+            sha256: [0; 32],
+            store: Arc::default(),
+            name: Arc::default(),
+            key: None,
         };
-        self.objects.create(&file.name, bytes)?;
         let (mut expected, mut is_same) = (rows.rows(), true);
-        self.cold.read_back(&file, &mut |block| {
+        let file = self.put(described, content, &mut |block| {
             is_same &= block.rows().all(|row| {
                 expected
                     .next()
@@ -322,11 +375,75 @@ impl<'a> Mover<'a> {
                 format!("{} gives other rows than were written to it", file.url()).into(),
             ));
         }
+        Ok(file)
+    }
+
+    /// Stores the content of a file under a new name, and visits the blocks that are read back. Returns the file as it is stored.
+    fn put(
+        &mut self,
+        mut file: ColdFile,
+        content: Vec<u8>,
+        visit: &mut dyn FnMut(&Block),
+    ) -> Result<ColdFile, TierError> {
+        let table = file.table.name();
+        let (key, stored) = match self.place.is_encrypted.then(|| encrypt(&content)) {
+            Some(Ok((key, stored))) => (Some(key), stored),
+            Some(Err(cause)) => {
+                return Err(TierError::Encoding {
+                    table,
+                    cause: cause.to_string(),
+                });
+            }
+            None => (None, content),
+        };
+        (file.key, file.bytes, file.sha256) =
+            (key, stored.len() as u64, Sha256::digest(&stored).into());
+        let (folder, end) = (folder_of(self.graph), file.extension());
+        file.name = format!(
+            "{folder}/{table}/{}-{}-{}.{end}",
+            file.after,
+            file.until,
+            unique()
+        )
+        .into();
+        file.store = Arc::clone(&self.place.url);
+        match &self.objects {
+            Some(objects) => {
+                objects.create(&file.name, stored)?;
+                self.cold.read_back(&file, visit)?;
+            }
+            None => {
+                self.graph.keep_file(file.sha256, &stored)?;
+                pass_blocks(&file, stored, visit)?;
+            }
+        }
         self.moved.files += 1;
         self.moved.rows += file.rows;
         self.moved.bytes += file.bytes;
         Ok(file)
     }
+}
+
+/// A place as far as all members know it. Until they know keys, files are written in plain, and are encrypted afterwards.
+pub(super) fn possible(place: &ColdPlace, graph: &Graph) -> ColdPlace {
+    ColdPlace {
+        is_encrypted: place.is_of_members()
+            || place.is_encrypted && graph.can_apply(COLD_KEY_FORMAT),
+        ..place.clone()
+    }
+}
+
+/// The files of a graph that lie in another place, or are not encrypted as that place wants.
+pub(super) fn misplaced(place: &ColdPlace, graph: &Graph) -> Vec<Arc<ColdFile>> {
+    let (wanted, mut files) = (possible(place, graph), graph.tiers().files.clone());
+    files.retain(|file| {
+        file.store != wanted.url
+            || match file.key {
+                Some(_) => !place.is_encrypted,
+                None => wanted.is_encrypted,
+            }
+    });
+    files
 }
 
 /// The bounds of the keys of some rows, for the log. Auditors read the log, so it must not show the values in the keys of an index.

@@ -6,15 +6,17 @@ use std::time::Duration;
 use retrograph_engine::functions::instant_utc;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_extension::{Call, Registry, Signature, UnderPolicy};
-use retrograph_graph::Graph;
 use retrograph_graph::cold::ColdFile;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::{Value, temporal};
-use retrograph_server::{Database, DatabaseError};
+use retrograph_graph::{CommitInfo, Graph};
+use retrograph_server::{
+    ColdPlace, ColdTierError, Database, DatabaseError, Field as _, FormerStore,
+};
 
-use super::mover::{Moved, TierError};
+use super::holders::stores_of;
+use super::mover::{Moved, TierError, misplaced, possible};
 use super::service::Tiering;
 
 pub(super) fn register(registry: &Registry<'_>, tiering: &Arc<Tiering>) {
@@ -32,6 +34,9 @@ pub(super) fn register(registry: &Registry<'_>, tiering: &Arc<Tiering>) {
         ("bytes", Type::Integer),
         ("movedRows", Type::Integer),
         ("failure", Type::String),
+        ("region", Type::String),
+        ("isEncrypted", Type::Boolean),
+        ("filesToMove", Type::Integer),
     ]);
     let own = Arc::clone(tiering);
     registry.procedure(signature, UnderPolicy::Checked, move |call| {
@@ -54,6 +59,37 @@ pub(super) fn register(registry: &Registry<'_>, tiering: &Arc<Tiering>) {
         .gives("url", Type::String)
         .gives("sha256", Type::String);
     registry.procedure(signature, UnderPolicy::Checked, files);
+
+    let description = "The stores that a graph has left, by a drop or a move, and from which the server still has files to delete. \
+                       `failure` tells of this member's last attempt.";
+    let signature = Signature::new(Needs::INSPECT, "tier.formerStores", description).gives_all(&[
+        ("url", Type::String),
+        ("left", Type::DateTime),
+        ("failure", Type::String),
+    ]);
+    let own = Arc::clone(tiering);
+    registry.procedure(signature, UnderPolicy::Checked, move |call| {
+        let (stores, failures) = (
+            call.database.former_cold_stores().map_err(failed)?,
+            own.uncleared.lock(),
+        );
+        let row = |store: FormerStore| {
+            let failure = failures
+                .get(&store.url)
+                .map_or(Value::Null, |it| it.as_str().into());
+            vec![
+                Value::String(store.url),
+                instant_utc(store.noted.0),
+                failure,
+            ]
+        };
+        Ok(stores.into_iter().map(row).collect())
+    });
+
+    let description = "Declares that a former store is destroyed. The server no longer deletes files there, and no erasure waits for it.";
+    let signature =
+        Signature::new(Needs::ADMINISTER, "tier.forget", description).takes("url", Type::String);
+    registry.procedure(signature, UnderPolicy::Checked, forget);
 }
 
 type Rows = Vec<Vec<Value>>;
@@ -63,7 +99,8 @@ fn failed(error: impl Into<TierError>) -> QueryError {
         TierError::Graph(error) => error.into(),
         TierError::Commit(error) => error.into(),
         TierError::Stopped => QueryError::Cancelled,
-        error => RuntimeError::argument(chain(&error)).into(),
+        TierError::Database(error) => error.into(),
+        error => DatabaseError::from(ColdTierError::from(error)).into(),
     }
 }
 
@@ -117,21 +154,38 @@ fn status(database: &Database, tiering: &Tiering) -> Result<Rows, QueryError> {
             name,
             duration(policy.hot),
             duration(policy.total),
-            Value::String(store),
+            store.url.to_value(),
         ];
         // Only the members that hold a graph know its files.
-        row.extend(match database.graph(&policy.graph) {
-            Err(DatabaseError::Elsewhere { .. }) => Default::default(),
-            held => extent(&*held.map_err(failed)?)?,
-        });
+        let graph = match database.graph(&policy.graph) {
+            Err(DatabaseError::Elsewhere { .. }) => None,
+            held => Some(held.map_err(failed)?),
+        };
+        row.extend(
+            graph
+                .as_deref()
+                .map(extent)
+                .transpose()?
+                .unwrap_or_default(),
+        );
         let work = tiering
             .work
             .lock()
-            .get(&policy.graph)
+            .get(&policy.group)
             .cloned()
             .unwrap_or_default();
         row.push(work.moving.map_or(Value::Null, |moved| integer(moved.rows)));
         row.push(work.failure.map_or(Value::Null, Value::string));
+        let is_encrypted = store.is_encrypted
+            && graph
+                .as_ref()
+                .is_none_or(|graph| possible(&store, graph).is_encrypted);
+        let to_move = graph.map(|graph| misplaced(&store, &graph).len() as u64);
+        row.extend([
+            store.region.to_value(),
+            Value::Bool(is_encrypted),
+            to_move.to_value(),
+        ]);
         rows.push(row);
     }
     Ok(rows)
@@ -140,8 +194,9 @@ fn status(database: &Database, tiering: &Tiering) -> Result<Rows, QueryError> {
 fn run(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
     let (database, name) = (call.database, name_in(call.arguments.values()));
     let graph = database.recalled_graph(name).map_err(failed)?;
+    let group = database.group_named(name).map_err(failed)?.0;
     let mut policies = database.tier_policies().map_err(failed)?.into_iter();
-    let Some(policy) = policies.find(|policy| *policy.graph == *name && policy.store.is_some())
+    let Some(policy) = policies.find(|policy| policy.group == group && policy.store.is_some())
     else {
         let message = format!(
             "the graph `{name}` has no store for cold history; give it one with `retention set --store`"
@@ -151,9 +206,13 @@ fn run(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
     let cancel = (call.context.ending)().cancel.unwrap_or_default();
     let mut outcome = Err(TierError::Stopped);
     (call.context.wait)(&mut || {
-        outcome = tiering.run(&policy, &graph, Some(&call.context.caller.actor), &|| {
-            !cancel.is_cancelled()
-        })
+        outcome = tiering.run(
+            database,
+            &policy,
+            &graph,
+            Some(&call.context.caller.actor),
+            &|| !cancel.is_cancelled(),
+        )
     })?;
     let Moved { files, rows, bytes } = outcome.map_err(failed)?;
     Ok(vec![
@@ -161,6 +220,37 @@ fn run(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
             .map(integer)
             .into(),
     ])
+}
+
+fn forget(call: Call<'_, '_>) -> Result<Rows, QueryError> {
+    let (database, url) = (
+        call.database,
+        ColdPlace::at(name_in(call.arguments.values())).url,
+    );
+    let mut stores = database.former_cold_stores().map_err(failed)?.into_iter();
+    let Some(store) = stores.find(|store| store.url == url) else {
+        return Err(RuntimeError::argument(
+            "that is no former store; `retrograph tier stores` lists them",
+        )
+        .into());
+    };
+    for info in database.held_graphs().map_err(failed)? {
+        if stores_of(&*database.graph(&info.name).map_err(failed)?).contains(&url) {
+            let message = format!(
+                "graph `{}` still has cold files in that store; `retrograph tier files` lists them",
+                info.name
+            );
+            return Err(RuntimeError::argument(message).into());
+        }
+    }
+    let caller = call.context.caller;
+    let by = CommitInfo {
+        actor: Arc::clone(&caller.actor),
+        on_behalf_of: caller.on_behalf_of.clone(),
+        ..CommitInfo::default()
+    };
+    database.forget_cold_store(&store, Some(by))?;
+    Ok(Vec::new())
 }
 
 fn files(call: Call<'_, '_>) -> Result<Rows, QueryError> {

@@ -4,13 +4,17 @@
 //! erased/<random>    the name of a file that was replaced for that reason, as a JSON list, until the file is deleted
 //! ```
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
-use retrograph_server::Remainder;
+use retrograph_server::{ColdPlace, Database, Remainder};
 
-use super::holders::{TRASH, by_store, empty_trash, read_list, unique, write_list};
+use super::former::{abandoned_at, folder_in};
+use super::holders::{
+    TRASH, due_of, folder_of, names_in, read_list, stores_of, unique, write_list, writer_of,
+};
 use super::mover::{Mover, TierError};
 use super::store::ColdStore;
 
@@ -20,14 +24,35 @@ impl ColdStore {
     /// See [`ColdTier::scrub`](retrograph_server::ColdTier::scrub).
     pub(super) fn replace_outdated(
         &self,
-        graph: &Arc<Graph>,
+        database: &Database,
+        group: u64,
         go_on: &dyn Fn() -> bool,
     ) -> Result<(), TierError> {
+        let Some(graph) = database.local_graph(group)? else {
+            return Ok(());
+        };
+        let (holder, mut policies) = (
+            database.cold_holder(group, &graph),
+            database.tier_policies()?.into_iter(),
+        );
+        let place = policies
+            .find(|policy| policy.group == group)
+            .and_then(|policy| policy.store);
         let (_working, go_on) = (self.working.lock(), |_| go_on());
+        // The erasure takes the replacement of the last file for the end of this work.
+        for store in database.former_cold_stores()? {
+            self.leave(&graph, &self.objects(&store.url, false)?)?;
+        }
         for file in graph.outdated_files() {
-            let mut mover = Mover::new(graph, self, &file.store, &go_on)?;
+            // A file is replaced where it lies, so that its store stays among those that the erasure watches.
+            let is_encrypted = place.as_ref().is_none_or(|place| place.is_encrypted);
+            let place = ColdPlace {
+                is_encrypted,
+                ..ColdPlace::at(&file.store)
+            };
+            let mut mover = Mover::new(&holder, self, &place, &go_on)?;
             let has_removed_rows = graph.has_removed_rows(&file)?;
-            if has_removed_rows {
+            if has_removed_rows && !file.is_kept() {
                 let (objects, list) = (
                     self.objects(&file.store, true)?,
                     format!("{ERASED}/{}", unique()),
@@ -36,27 +61,50 @@ impl ColdStore {
             }
             mover.renew(&file, has_removed_rows)?;
         }
-        self.tidy(graph, self.delete_after)
+        self.tidy(&holder)
     }
 
     /// See [`ColdTier::remainders`](retrograph_server::ColdTier::remainders).
     pub(super) fn undeleted(
         &self,
-        graph: &Graph,
+        database: &Database,
+        graphs: &[&Arc<Graph>],
         before: SystemTime,
     ) -> Result<Vec<Remainder>, TierError> {
-        let delay = self.delete_after.as_micros().try_into().unwrap_or(i64::MAX);
-        let (last_due, mut left) = (before.0.saturating_add(delay), Vec::new());
-        for url in by_store(graph.tiers().files.iter().map(Arc::as_ref)).into_keys() {
-            let objects = self.objects(&url, true)?;
-            empty_trash(&objects)?;
-            // A file that was merged or pruned before the erasure is in no list of erased files.
-            let due_of = |name: &str| name.split(['/', '-']).nth(1)?.parse::<i64>().ok();
-            let trash = objects.list(TRASH)?;
-            let dues = trash.iter().filter_map(|list| due_of(&list.name));
-            if let Some(due) = dues.filter(|due| *due <= last_due).max() {
+        let mut urls = BTreeSet::from_iter(graphs.iter().flat_map(|graph| stores_of(graph)));
+        urls.extend(
+            database
+                .former_cold_stores()?
+                .into_iter()
+                .map(|store| store.url),
+        );
+        let mut left = Vec::new();
+        for url in urls {
+            let (staying, objects) = (self.clear(database, &url)?, self.objects(&url, true)?);
+            let id_in = |folder: &str| folder.split('-').next().map(str::to_owned);
+            let is_of_graphs = |list: &&String| {
+                graphs
+                    .iter()
+                    .any(|graph| id_in(&folder_of(graph)) == id_in(folder_in(list)))
+            };
+            let lists = staying
+                .iter()
+                .filter(is_of_graphs)
+                .filter_map(|list| writer_of(list));
+            let of_original = lists.filter(|(timeline, ..)| *timeline != database.timeline());
+            if let Some(written) = of_original.map(|(.., written)| written).max() {
+                let what = format!(
+                    "the cold files in {url} of the database from which this one was restored"
+                );
+                left.push(Remainder::new(what).until(Some(self.due_after(abandoned_at(written)))));
+                continue;
+            }
+            // A file that was merged, pruned or dropped before the erasure is in no list of erased files.
+            let trash = names_in(&objects, TRASH)?;
+            let dues = trash.iter().filter_map(|list| due_of(list));
+            if let Some(due) = dues.filter(|due| *due <= self.due_after(before)).max() {
                 let what = format!("the replaced cold files in {url}");
-                left.push(Remainder::new(what).until(Some(SystemTime(due))));
+                left.push(Remainder::new(what).until(Some(due)));
                 continue;
             }
             for list in objects.list(ERASED)? {
@@ -65,7 +113,7 @@ impl ColdStore {
                     if objects.size(&name)?.is_some() {
                         is_gone = false;
                         left.push(Remainder::new(format!(
-                            "the cold file {}, which a dropped graph or another database holds; delete that graph's list in `holders/`, and the file",
+                            "the cold file {}, which another graph or database holds; if that one is gone, delete its list in `holders/`, and the file",
                             objects.url_of(&name)
                         )));
                     }

@@ -13,14 +13,17 @@ use foldhash::HashMap;
 use parking_lot::Mutex;
 use retrograph_admission::without_slot;
 use retrograph_errors::chain;
-use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{Graph, Reads};
 use retrograph_objects::{Credentials, ObjectError, Objects};
-use retrograph_server::{ColdStatistics, ColdTier, ColdTierError, Remainder};
+use retrograph_server::{
+    ColdPlace, ColdStatistics, ColdTier, ColdTierError, Database, Holder, Remainder,
+};
 use sha2::{Digest as _, Sha256};
 
 use super::cache::Cache;
+use super::cipher::{content_bytes, content_of, stored_range};
 use super::decode::Layout;
 use super::footer::Malformed;
 
@@ -64,7 +67,7 @@ pub struct ColdStore {
     read_failures: AtomicU64,
     pub(super) move_failures: AtomicU64,
     /// How long a file stays in its store after its graph has ceased to name it.
-    pub(super) delete_after: Duration,
+    delete_after: Duration,
     /// Held while files are written or tidied.
     pub(super) working: Mutex<()>,
 }
@@ -106,6 +109,15 @@ impl ColdStore {
         }
     }
 
+    /// The same where files stay for a time after their graphs have let go of them.
+    #[must_use]
+    pub fn deleting_after(self, delete_after: Duration) -> Self {
+        Self {
+            delete_after,
+            ..self
+        }
+    }
+
     /// Forgets all that was read.
     pub fn empty_cache(&self) {
         self.cache.lock().clear();
@@ -117,6 +129,12 @@ impl ColdStore {
             Some(path) => credentials.with_file(path),
             None => Ok(credentials),
         }
+    }
+
+    /// When a file is due to be deleted that a graph has let go of at an instant.
+    pub(super) fn due_after(&self, instant: SystemTime) -> SystemTime {
+        let delay = self.delete_after.as_micros().try_into().unwrap_or(i64::MAX);
+        SystemTime(instant.0.saturating_add(delay))
     }
 
     /// Has the next request to each store read the credentials again.
@@ -134,8 +152,22 @@ impl ColdStore {
         Ok(objects)
     }
 
-    /// Reads a part of a file from its copy if there is one, and else from its store.
-    fn fetch(&self, file: &ColdFile, range: Range<u64>) -> Result<Bytes, ColdError> {
+    /// Reads a range of the content of a file.
+    pub(super) fn content(
+        &self,
+        file: &ColdFile,
+        range: Range<u64>,
+        kept: &KeptFiles,
+    ) -> Result<Vec<u8>, ColdError> {
+        let stored = match file.is_kept() {
+            true => kept.read(file, stored_range(file, &range))?,
+            false => self.fetch(file, stored_range(file, &range))?,
+        };
+        content_of(file, &range, stored).map_err(|error| damaged(file, &error))
+    }
+
+    /// Reads some stored bytes of a file from its copy if there is one, and else from its store.
+    fn fetch(&self, file: &ColdFile, range: Range<u64>) -> Result<Vec<u8>, ColdError> {
         let copy = self
             .copies
             .as_ref()
@@ -153,10 +185,10 @@ impl ColdStore {
                 &format!("its copy {} cannot be read: {error}", file.copy_name()).into(),
             )
         })?;
-        Ok(bytes.into())
+        Ok(bytes)
     }
 
-    fn request(&self, file: &ColdFile, range: Range<u64>) -> Result<Bytes, ColdError> {
+    fn request(&self, file: &ColdFile, range: Range<u64>) -> Result<Vec<u8>, ColdError> {
         Reads::count_cold_request(range.end - range.start);
         self.requests.fetch_add(1, Ordering::Relaxed);
         self.bytes
@@ -165,7 +197,7 @@ impl ColdStore {
         let found = objects
             .and_then(|objects| without_slot(|| objects.get_range(&file.name, range, file.bytes)));
         match found {
-            Ok(Some(bytes)) => Ok(bytes),
+            Ok(Some(bytes)) => Ok(bytes.into()),
             Ok(None) => Err(ColdError::Damaged {
                 file: file.url(),
                 problem: "is missing".to_owned(),
@@ -181,15 +213,13 @@ impl ColdStore {
         }
     }
 
-    fn layout(&self, file: &ColdFile) -> Result<Arc<Layout>, ColdError> {
+    fn layout(&self, file: &ColdFile, kept: &KeptFiles) -> Result<Arc<Layout>, ColdError> {
         let key = (file.sha256, None);
         if let Some(Cached::Layout(layout)) = self.cache.lock().get(key, Instant::now()) {
             return Ok(layout);
         }
-        let tail = self.fetch(
-            file,
-            file.bytes.saturating_sub(file.index_bytes)..file.bytes,
-        )?;
+        let end = content_bytes(file);
+        let tail = self.content(file, end.saturating_sub(file.index_bytes)..end, kept)?;
         let layout = Arc::new(layout_of(file, &tail)?);
         self.cache.lock().put(
             key,
@@ -209,23 +239,37 @@ impl ColdStore {
         file: &ColdFile,
         visit: &mut dyn FnMut(&Block),
     ) -> Result<(), ColdError> {
-        let bytes = self.request(file, 0..file.bytes)?;
-        check_hash(file, &bytes)?;
-        let layout = layout_of(
-            file,
-            &bytes[bytes.len().saturating_sub(file.index_bytes as usize)..],
-        )?;
-        for number in 0..layout.index.blocks.len() {
-            let block = layout.range(number).and_then(|range| {
-                let piece = bytes
-                    .get(range.start as usize..range.end as usize)
-                    .ok_or("a block lies outside of it")?;
-                layout.block(number, bytes.slice_ref(piece))
-            });
-            visit(&block.map_err(|error| damaged(file, &error))?);
-        }
-        Ok(())
+        pass_blocks(file, self.request(file, 0..file.bytes)?, visit)
     }
+}
+
+/// The content of a whole file, from its stored bytes.
+pub(super) fn whole_content(file: &ColdFile, stored: Vec<u8>) -> Result<Vec<u8>, ColdError> {
+    check_hash(file, &stored)?;
+    content_of(file, &(0..content_bytes(file)), stored).map_err(|error| damaged(file, &error))
+}
+
+/// Checks all hashes of a file, and visits its blocks.
+pub(super) fn pass_blocks(
+    file: &ColdFile,
+    stored: Vec<u8>,
+    visit: &mut dyn FnMut(&Block),
+) -> Result<(), ColdError> {
+    let bytes = Bytes::from(whole_content(file, stored)?);
+    let layout = layout_of(
+        file,
+        &bytes[bytes.len().saturating_sub(file.index_bytes as usize)..],
+    )?;
+    for number in 0..layout.index.blocks.len() {
+        let block = layout.range(number).and_then(|range| {
+            let piece = bytes
+                .get(range.start as usize..range.end as usize)
+                .ok_or("a block lies outside of it")?;
+            layout.block(number, bytes.slice_ref(piece))
+        });
+        visit(&block.map_err(|error| damaged(file, &error))?);
+    }
+    Ok(())
 }
 
 pub(super) fn check_hash(file: &ColdFile, bytes: &[u8]) -> Result<(), ColdError> {
@@ -242,7 +286,7 @@ fn layout_of(file: &ColdFile, tail: &[u8]) -> Result<Layout, ColdError> {
     Layout::decode(file.table, tail).map_err(|error| damaged(file, &error))
 }
 
-fn damaged(file: &ColdFile, cause: &Malformed) -> ColdError {
+pub(super) fn damaged(file: &ColdFile, cause: &Malformed) -> ColdError {
     ColdError::Damaged {
         file: file.url(),
         problem: format!("is damaged or was replaced: {cause}"),
@@ -250,18 +294,21 @@ fn damaged(file: &ColdFile, cause: &Malformed) -> ColdError {
 }
 
 impl ColdStore {
-    fn cached_block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
+    fn cached_block(
+        &self,
+        file: &ColdFile,
+        number: usize,
+        kept: &KeptFiles,
+    ) -> Result<Arc<Block>, ColdError> {
         let key = (file.sha256, Some(number));
         if let Some(Cached::Block(block)) = self.cache.lock().get(key, Instant::now()) {
             return Ok(block);
         }
-        let layout = self.layout(file)?;
-        let bytes = self.fetch(
-            file,
-            layout
-                .range(number)
-                .map_err(|error| damaged(file, &error))?,
-        )?;
+        let layout = self.layout(file, kept)?;
+        let range = layout
+            .range(number)
+            .map_err(|error| damaged(file, &error))?;
+        let bytes = self.content(file, range, kept)?.into();
         let block = Arc::new(
             layout
                 .block(number, bytes)
@@ -284,47 +331,66 @@ impl ColdStore {
 }
 
 impl ColdReader for ColdStore {
-    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError> {
-        Ok(Arc::clone(&self.counted(self.layout(file))?.index))
+    fn index(&self, file: &ColdFile, kept: &KeptFiles) -> Result<Arc<FileIndex>, ColdError> {
+        Ok(Arc::clone(&self.counted(self.layout(file, kept))?.index))
     }
 
-    fn block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
-        self.counted(self.cached_block(file, number))
+    fn block(
+        &self,
+        file: &ColdFile,
+        number: usize,
+        kept: &KeptFiles,
+    ) -> Result<Arc<Block>, ColdError> {
+        self.counted(self.cached_block(file, number, kept))
     }
 }
 
 impl ColdTier for ColdStore {
-    fn check(&self, url: &str) -> Result<(), ColdTierError> {
+    fn check(&self, place: &ColdPlace) -> Result<(), ColdTierError> {
+        if place.is_of_members() {
+            return Ok(());
+        }
         let checked = self
             .credentials()
-            .and_then(|credentials| Objects::check(url, &credentials));
+            .and_then(|credentials| Objects::check(&place.url, &credentials));
         checked.map_err(|error| ColdTierError::Store(error.into()))
     }
 
     fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError> {
         let read = self
             .fetch(file, 0..file.bytes)
-            .and_then(|bytes| check_hash(file, &bytes).map(|()| bytes.into()));
+            .and_then(|bytes| check_hash(file, &bytes).map(|()| bytes));
         self.counted(read)
     }
 
-    fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError> {
-        self.adopt_files(graph, copies)
-            .map_err(|error| ColdTierError::Store(error.into()))
+    fn adopt(
+        &self,
+        holder: &Holder,
+        copies: &Path,
+        place: Option<&ColdPlace>,
+    ) -> Result<(), ColdTierError> {
+        self.adopt_files(holder, copies, place)
+            .map_err(ColdTierError::from)
     }
 
-    fn scrub(&self, graph: &Arc<Graph>, go_on: &dyn Fn() -> bool) -> Result<(), ColdTierError> {
-        self.replace_outdated(graph, go_on)
-            .map_err(|error| ColdTierError::Store(error.into()))
+    fn scrub(
+        &self,
+        database: &Database,
+        group: u64,
+        go_on: &dyn Fn() -> bool,
+    ) -> Result<(), ColdTierError> {
+        self.replace_outdated(database, group, go_on)
+            .map_err(ColdTierError::from)
     }
 
     fn remainders(
         &self,
-        graph: &Graph,
+        database: &Database,
+        graphs: &[&Arc<Graph>],
         before: SystemTime,
     ) -> Result<Vec<Remainder>, ColdTierError> {
-        self.undeleted(graph, before)
-            .map_err(|error| ColdTierError::Store(error.into()))
+        self.undeleted(database, graphs, before)
+            .map_err(ColdTierError::from)
     }
 
     fn statistics(&self) -> ColdStatistics {

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use retrograph_cold::tier::{CacheSettings, Mover, TierError};
+use retrograph_cold::tier::{CacheSettings, ColdStore, TierError};
 use retrograph_graph::Graph;
 use retrograph_graph::cold::ColdTable;
 use retrograph_graph::ids::Version;
@@ -21,10 +21,10 @@ use retrograph_testing::object_store::ObjectStore;
 use super::{Tiered, options, rows};
 use crate::support::run;
 
-const PAST: &str = "AS OF VERSION 1 MATCH (a:N)-[r]->(b) RETURN a.v, r.v, b.v";
+pub(super) const PAST: &str = "AS OF VERSION 1 MATCH (a:N)-[r]->(b) RETURN a.v, r.v, b.v";
 
 /// Writes three versions, and returns the answer to [`PAST`].
-fn fill(tiered: &Tiered) -> Vec<String> {
+pub(super) fn fill(tiered: &Tiered) -> Vec<String> {
     for text in [
         "UNWIND range(1, 50) AS i CREATE (:N {v: i})-[:R {v: i}]->(:M {v: i})",
         "MATCH (n:N) WHERE n.v % 2 = 0 DETACH DELETE n",
@@ -133,13 +133,16 @@ fn commits_and_hot_reads_never_ask_for_a_cold_file() {
 }
 
 /// The Parquet files below a folder.
-fn count_files(folder: &Path) -> usize {
+pub(super) fn count_files(folder: &Path) -> usize {
     let paths = fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path());
     let count = |path: PathBuf| match path.is_dir() {
         true => count_files(&path),
-        false => usize::from(path.extension().is_some_and(|end| end == "parquet")),
+        false => usize::from(
+            path.extension()
+                .is_some_and(|end| end == "parquet" || end == "enc"),
+        ),
     };
     paths.map(count).sum()
 }
@@ -148,11 +151,8 @@ fn count_files(folder: &Path) -> usize {
 fn rows_stay_hot_until_all_files_are_written_and_leftovers_are_deleted() {
     let tiered = Tiered::uncached();
     let expected = fill(&tiered);
-    let mut mover = Mover::new(&tiered.graph, &tiered.cold, &tiered.url, &|moved| {
-        moved.files < 2
-    })
-    .unwrap();
-    assert!(matches!(mover.advance(Version(3)), Err(TierError::Stopped)));
+    let stopped = tiered.moving(&|moved| moved.files < 2, |mover| mover.advance(Version(3)));
+    assert!(matches!(stopped, Err(TierError::Stopped)));
     // A file in place of a folder makes the last write before the entry fail.
     let obstacle = tiered.folder.path().join("cold/holders");
     fs::write(&obstacle, b"").unwrap();
@@ -174,7 +174,10 @@ fn rows_stay_hot_until_all_files_are_written_and_leftovers_are_deleted() {
         (Duration::from_secs(3_600), 2 * named + 2),
         (Duration::ZERO, named),
     ] {
-        tiered.cold.tidy(&tiered.graph, delete_after).unwrap();
+        let cold = ColdStore::new(Credentials::default(), CacheSettings::default());
+        cold.deleting_after(delete_after)
+            .tidy(&tiered.holder())
+            .unwrap();
         assert_eq!(count_files(tiered.folder.path()), files);
     }
     assert_eq!(rows(&tiered.graph, PAST).unwrap(), expected);
@@ -195,7 +198,7 @@ fn two_spellings_of_one_store_lose_no_file() {
             .any(|pair| pair[0].store != pair[1].store)
     );
     for _ in 0..2 {
-        tiered.cold.tidy(&tiered.graph, Duration::ZERO).unwrap();
+        tiered.cold.tidy(&tiered.holder()).unwrap();
     }
     assert_eq!(rows(&tiered.graph, PAST).unwrap(), expected);
     tiered.graph.verify().unwrap();
@@ -227,11 +230,9 @@ fn two_copies_of_one_graph_do_not_delete_each_others_files() {
         copy.move_all();
     }
     for copy in [&one, &other, &one] {
-        Mover::new(&copy.graph, &copy.cold, &copy.url, &|_| true)
-            .unwrap()
-            .compact(&|_, _| true)
+        copy.moving(&|_| true, |mover| mover.compact(&|_, _| true))
             .unwrap();
-        copy.cold.tidy(&copy.graph, Duration::ZERO).unwrap();
+        copy.cold.tidy(&copy.holder()).unwrap();
         for copy in [&one, &other] {
             copy.graph.verify().unwrap();
             assert_eq!(rows(&copy.graph, PAST).unwrap(), expected);

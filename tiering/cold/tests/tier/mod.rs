@@ -1,12 +1,13 @@
 //! A graph with a cold tier answers as one without does.
 
 mod faults;
+mod places;
 mod twin;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use retrograph_cold::tier::{CacheSettings, ColdStore, Mover, TierError};
+use retrograph_cold::tier::{CacheSettings, ColdStore, Moved, Mover, TierError};
 use retrograph_engine::{Collected, Engine, EngineSettings, QueryError};
 use retrograph_graph::cold::{ColdFile, ColdTable};
 use retrograph_graph::ids::Version;
@@ -14,6 +15,7 @@ use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::replicate::Loopback;
 use retrograph_graph::{Genesis, Graph, GraphOptions, PageCacheOptions};
 use retrograph_objects::Credentials;
+use retrograph_server::{ColdPlace, Holder};
 use tempfile::TempDir;
 
 /// A graph that leads itself, with its log and its cold files.
@@ -23,6 +25,7 @@ struct Tiered {
     log: Loopback,
     cold: Arc<ColdStore>,
     url: String,
+    is_encrypted: bool,
     folder: TempDir,
 }
 
@@ -74,6 +77,7 @@ impl Tiered {
             log,
             cold,
             url,
+            is_encrypted: true,
             folder,
         }
     }
@@ -87,8 +91,29 @@ impl Tiered {
         self.log.attach(&self.graph).unwrap();
     }
 
+    fn holder(&self) -> Holder {
+        Holder {
+            graph: Arc::clone(&self.graph),
+            timeline: "test".to_owned(),
+            group: 1,
+        }
+    }
+
+    /// Does some work with a mover that writes to the store, and is asked whether to go on.
+    fn moving(
+        &self,
+        go_on: &dyn Fn(Moved) -> bool,
+        work: impl FnOnce(&mut Mover<'_>) -> Result<(), TierError>,
+    ) -> Result<(), TierError> {
+        let place = ColdPlace {
+            is_encrypted: self.is_encrypted,
+            ..ColdPlace::at(&self.url)
+        };
+        work(&mut Mover::new(&self.holder(), &self.cold, &place, go_on)?)
+    }
+
     fn try_to_move(&self, until: Version) -> Result<(), TierError> {
-        Mover::new(&self.graph, &self.cold, &self.url, &|_| true)?.advance(until)
+        self.moving(&|_| true, |mover| mover.advance(until))
     }
 
     /// Makes all history cold, and removes the hot copies.

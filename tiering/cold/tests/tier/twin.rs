@@ -7,7 +7,7 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use retrograph_cold::Content;
-use retrograph_cold::tier::{CacheSettings, Mover, TierError};
+use retrograph_cold::tier::{CacheSettings, TierError};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::Graph;
 use retrograph_graph::cold::ColdTable;
@@ -98,18 +98,18 @@ fn some_query(random: &mut ChaCha8Rng, graph: &Arc<Graph>) -> String {
     }
 }
 
-/// Moves the boundary or merges files, and is often stopped on the way.
+/// Moves the boundary, merges files or brings them to the present place, and is often stopped on the way.
 fn move_some(random: &mut ChaCha8Rng, tiered: &Tiered) {
     let patience = Cell::new(random.random_range(0..20_u32));
     let go_on = |_| patience.replace(patience.get().saturating_sub(1)) > 0;
-    let mut mover = Mover::new(&tiered.graph, &tiered.cold, &tiered.url, &go_on).unwrap();
     let latest = tiered.graph.latest().0;
-    let outcome = match random.random_bool(0.7) {
-        true => mover.advance(Version(
+    let outcome = tiered.moving(&go_on, |mover| match random.random_range(0..10) {
+        0..6 => mover.advance(Version(
             random.random_range(latest.saturating_sub(8)..=latest),
         )),
-        false => mover.compact(&|_, _| true),
-    };
+        6..9 => mover.compact(&|_, _| true),
+        _ => mover.gather(),
+    });
     assert!(
         matches!(outcome, Ok(()) | Err(TierError::Stopped)),
         "{outcome:?}"
@@ -145,6 +145,19 @@ fn a_tiered_graph_answers_as_its_untiered_twin_does() {
                     .graph
                     .retain_from(Version(tiered.graph.latest().0 / 3))
                     .unwrap(),
+                11 if seed % 2 == 1 => {
+                    let other = format!(
+                        "file://{}/{}",
+                        tiered.folder.path().display(),
+                        random.random_range(0..2)
+                    );
+                    tiered.url = if random.random() {
+                        "members".to_owned()
+                    } else {
+                        other
+                    };
+                    tiered.is_encrypted = random.random();
+                }
                 _ => {}
             }
             catch_up(&twin, &tiered, true);

@@ -283,7 +283,7 @@ impl Scrubbing {
         if !graph.outdated_files().is_empty() && graph.is_leading() && !database.is_unconfirmed() {
             let scrubbed = database
                 .cold_tier()
-                .and_then(|tier| tier.scrub(graph, go_on));
+                .and_then(|tier| tier.scrub(database, group, go_on));
             left.extend(scrubbed.err().map(|error| {
                 tracing::warn!(
                     cause = chain(&error),
@@ -312,10 +312,11 @@ fn copies(
             .iter()
             .flat_map(|it| it.remainders(before)),
     );
-    for graph in graphs.iter().filter(|it| !it.tiers().files.is_empty()) {
+    let has_files = graphs.iter().any(|it| !it.tiers().files.is_empty());
+    if has_files || !database.former_cold_stores().map_err(failed)?.is_empty() {
         let found = database
             .cold_tier()
-            .and_then(|tier| tier.remainders(graph, before));
+            .and_then(|tier| tier.remainders(database, graphs, before));
         left.extend(found.unwrap_or_else(|error| {
             tracing::warn!(cause = chain(&error), "an erasure cannot check cold files");
             vec![Remainder::new(

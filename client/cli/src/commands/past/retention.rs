@@ -6,7 +6,7 @@ use retrograph_graph::value::Value;
 use crate::failure::Failure;
 use crate::options::ServerArguments;
 use crate::output::Format;
-use crate::past::Kept;
+use crate::past::{Kept, Store};
 use crate::query::QueryArguments;
 use crate::remote::Place;
 use crate::{past, query};
@@ -36,9 +36,8 @@ pub enum RetentionAction {
         /// Up to which age history is kept in the store [default: forever]
         #[arg(long, value_name = "TIME", value_parser = Kept::parse, requires = "store")]
         cold: Option<Kept>,
-        /// The object store to which older history moves, such as s3://bucket/history or file:///mnt/history
-        #[arg(long, value_name = "URL", requires = "hot")]
-        store: Option<String>,
+        #[command(flatten)]
+        store: Store,
         #[command(flatten)]
         server: ServerArguments,
     },
@@ -99,7 +98,7 @@ pub fn run(place: &Place, action: RetentionAction) -> Result<(), Failure> {
             let arguments = past::retention(
                 &graph,
                 &period,
-                (cold.as_ref(), store.as_deref()),
+                (cold.as_ref(), &store),
                 deletes,
                 accept_loss,
             );

@@ -19,6 +19,7 @@ mod new_rows;
 mod redaction;
 mod rules;
 mod segments;
+mod tiers;
 mod tiles;
 
 use std::sync::Arc;
@@ -42,7 +43,7 @@ use crate::ids::{ElementId, SystemTime, Version};
 use crate::proof::receipts::statement_row;
 use crate::schema::catalog::Catalog;
 use crate::store::blocks::Blocks;
-use crate::store::cold::{TierChange, Tiers};
+use crate::store::cold::Tiers;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::record::RecordRef;
 use crate::store::encoding::varint::Reader;
@@ -52,9 +53,9 @@ use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, commit_salt_key, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, CUSTODY_FORMAT, HORIZON_FORMAT, HORIZON_KEY,
-    IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic,
-    TIER_FORMAT, block_key, blocks_given_value, incarnation_entry_key, integer_value, part_key,
-    part_prefix, put_owner, read_integer, statistic_prefix,
+    IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic, block_key,
+    blocks_given_value, incarnation_entry_key, integer_value, part_key, part_prefix, put_owner,
+    read_integer, statistic_prefix,
 };
 use crate::store::rows::prefix_end;
 use crate::valid_time::asserted_times::StatedTimes;
@@ -463,6 +464,7 @@ impl Replica {
                 self.raise_format(HORIZON_FORMAT, &mut batch);
                 let mut tiers = Tiers::clone(&self.cold.tiers());
                 tiers.prune(horizon, &mut batch);
+                self.count_released_files(machine, &tiers, &mut batch);
                 self.store.write(batch)?;
                 // First, so that a reader who misses a file finds out why.
                 self.horizon.store(horizon.0, Ordering::SeqCst);
@@ -471,6 +473,14 @@ impl Replica {
             Entry::Tier(change) => {
                 machine.drop_parts(&mut batch);
                 self.apply_tier_change(machine, batch, (kind, payload), change)?;
+            }
+            Entry::ColdPiece {
+                sha256,
+                offset,
+                bytes,
+            } => {
+                machine.drop_parts(&mut batch);
+                self.apply_cold_piece(machine, batch, kind, (&sha256, offset, bytes))?;
             }
             Entry::Hold(hold) => {
                 let (mut holds, key, mut row) = (
@@ -539,35 +549,6 @@ impl Replica {
         self.raise_format(CUSTODY_FORMAT, &mut batch);
         self.store.write(batch)?;
         self.holds.store(Arc::new(holds));
-        Ok(())
-    }
-
-    fn apply_tier_change(
-        &self,
-        machine: &mut Machine,
-        mut batch: WriteBatch,
-        (kind, payload): (u8, &[u8]),
-        change: TierChange,
-    ) -> Result<(), Stop> {
-        let applied = machine.applied;
-        if !(change.after..=applied.version).contains(&change.boundary)
-            || change.leaves >= applied.leaves
-        {
-            return Err(Stop::Diverged(format!(
-                "the boundary cannot move to version {}",
-                change.boundary
-            )));
-        }
-        let mut tiers = Tiers::clone(&self.cold.tiers());
-        if !self.cold.ignores_changes {
-            tiers.change(change, &mut batch);
-        }
-        tiers.prune(self.horizon(), &mut batch);
-        machine.append_entry(payload, &mut batch);
-        machine.put_position(kind, &mut batch);
-        self.raise_format(TIER_FORMAT, &mut batch);
-        self.store.write(batch)?;
-        self.cold.publish(tiers);
         Ok(())
     }
 

@@ -21,10 +21,10 @@ use crate::store::rows::entry::{
     CommitRow, LeafRow, Touched, commit_key, leaf_key, read_leaf_key, time_key, time_prefix,
 };
 use crate::store::rows::meta::{
-    CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, INCARNATION_FORMAT, Identity,
-    MOVED_KEY, REDACTION_FORMAT, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT, TokenKind,
-    integer_value, job_step_key, job_step_prefix, job_step_value, outcome_age_key, outcome_key,
-    read_format, read_integer,
+    COLD_KEY_FORMAT, CUSTODY_FORMAT, FORMAT_KEY, HOLDS_PREFIX, HORIZON_FORMAT, INCARNATION_FORMAT,
+    Identity, MOVED_KEY, REDACTION_FORMAT, STORE_FORMAT, SWEPT_KEY, TIER_FORMAT, TIMELINE_FORMAT,
+    TokenKind, integer_value, job_step_key, job_step_prefix, job_step_value, outcome_age_key,
+    outcome_key, read_format, read_integer,
 };
 
 /// What the headers and the other entries say.
@@ -105,11 +105,12 @@ impl History<'_> {
         ensure(
             log.boundaries
                 .contains(&(self.tiers.boundary, self.tiers.leaves))
-                && self
-                    .tiers
-                    .files
-                    .iter()
-                    .all(|file| log.cold_files.contains(file.as_ref())),
+                && self.tiers.files.iter().all(|file| {
+                    log.cold_files.contains(&ColdFile {
+                        key: None,
+                        ..ColdFile::clone(file)
+                    })
+                }),
             "cold files",
             "they are not those that the entries of the log name",
         )?;
@@ -292,6 +293,10 @@ impl History<'_> {
             (has_incarnation_entries, INCARNATION_FORMAT),
             (!self.redactions.is_empty(), REDACTION_FORMAT),
             (self.tiers.boundary > Version(0), TIER_FORMAT),
+            (
+                self.tiers.files.iter().any(|file| file.key.is_some()),
+                COLD_KEY_FORMAT,
+            ),
             (
                 self.catalog.has_personal() || self.holds != Holds::default(),
                 CUSTODY_FORMAT,

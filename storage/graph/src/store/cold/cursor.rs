@@ -189,7 +189,7 @@ impl Source {
         let (file, is_reverse) = (Arc::clone(&self.span.file), self.is_reverse);
         let index = match &self.index {
             Some(index) => Arc::clone(index),
-            None => Arc::clone(self.index.insert(cold.reader(&file)?.index(&file)?)),
+            None => Arc::clone(self.index.insert(cold.index(&file)?)),
         };
         if self.span.id.is_some_and(|id| !index.ids.contains(id)) {
             return Ok(());

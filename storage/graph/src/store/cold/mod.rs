@@ -1,4 +1,4 @@
-//! The cold tier: old rows that lie in immutable files outside of the store.
+//! The cold tier: old rows that lie in immutable files, normally outside of the store.
 //!
 //! The *boundary* is the oldest version that the hot rows can answer by themselves. The history rows that ended at or before
 //! it are in cold files, and so are older commits, receipts and tiles. The log says which files there are, so all members
@@ -11,21 +11,23 @@
 //! building a cached page and reading a version from the boundary on never ask the reader for history rows.
 
 mod cursor;
+pub(crate) mod kept;
 mod ledger;
 mod moving;
 mod tiers;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use roaring::RoaringTreemap;
 
 pub(crate) use self::cursor::{Span, merged};
+pub use self::kept::{KeptFiles, MEMBERS};
 pub(crate) use self::ledger::AllTiles;
 pub use self::moving::TierStep;
-pub use self::tiers::{ColdFile, ColdTable, TierChange, Tiers};
+pub use self::tiers::{ColdFile, ColdTable, FileKey, TierChange, Tiers};
 use super::key_list::KeyList;
 use crate::error::GraphError;
 use crate::graph::GraphOptions;
@@ -57,10 +59,15 @@ pub enum ColdError {
 /// Reads cold files. It must check what it reads against the hashes of a [`ColdFile`].
 pub trait ColdReader: Send + Sync {
     /// The index of a file.
-    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError>;
+    fn index(&self, file: &ColdFile, kept: &KeptFiles) -> Result<Arc<FileIndex>, ColdError>;
 
     /// The rows of one of the blocks that the index lists.
-    fn block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError>;
+    fn block(
+        &self,
+        file: &ColdFile,
+        number: usize,
+        kept: &KeptFiles,
+    ) -> Result<Arc<Block>, ColdError>;
 }
 
 /// What a file holds where.
@@ -128,19 +135,26 @@ pub(crate) struct Cold {
     /// Held while hot copies are removed.
     pub sweeping: Mutex<()>,
     filter: ColdFilter,
+    kept: KeptFiles,
+    /// The kept files that have been published. A reader may still have one that the tiers no longer name.
+    in_use: Mutex<Vec<Weak<ColdFile>>>,
 }
 
 impl Cold {
     pub fn load(filter: ColdFilter, options: &GraphOptions) -> Result<Self, GraphError> {
         let tiers = Tiers::load(filter.store.as_ref())?;
-        Ok(Self {
+        let cold = Self {
+            kept: KeptFiles(Arc::clone(&filter.store)),
             filter,
+            in_use: Mutex::default(),
             reader: options.cold.clone(),
             ignores_changes: options.ignores_tier_changes,
             sweeping: Mutex::default(),
-            boundary: Arc::new(AtomicU64::new(tiers.boundary.0)),
-            tiers: ArcSwap::from_pointee(tiers),
-        })
+            boundary: Arc::default(),
+            tiers: ArcSwap::default(),
+        };
+        cold.publish(tiers);
+        Ok(cold)
     }
 
     #[inline]
@@ -153,15 +167,30 @@ impl Cold {
     }
 
     pub fn publish(&self, tiers: Tiers) {
-        let boundary = tiers.boundary;
+        let (boundary, mut in_use) = (tiers.boundary, self.in_use.lock());
+        in_use.retain(|file| file.strong_count() > 0);
+        let new = tiers
+            .files
+            .iter()
+            .filter(|file| file.is_kept() && Arc::weak_count(file) == 0);
+        in_use.extend(new.map(Arc::downgrade));
         self.tiers.store(Arc::new(tiers));
         self.boundary.store(boundary.0, Ordering::SeqCst);
     }
 
+    /// Whether a file was written before a removal that may concern it.
+    pub fn is_outdated(&self, file: &ColdFile) -> bool {
+        self.filter.is_outdated(file)
+    }
+
+    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError> {
+        self.reader(file)?.index(file, &self.kept)
+    }
+
     /// A block of a file as the redactions have left it, and whether they have changed it.
     fn block(&self, file: &ColdFile, number: usize) -> Result<(Arc<Block>, bool), ColdError> {
-        let block = self.reader(file)?.block(file, number)?;
-        if !self.filter.is_outdated(file) {
+        let block = self.reader(file)?.block(file, number, &self.kept)?;
+        if !self.is_outdated(file) {
             return Ok((block, false));
         }
         match self.filter.redacted(file.table, &block) {

@@ -19,7 +19,7 @@ use crate::store::rows::closed::{
     closed_adjacency_prefix, closed_index_prefix, segment_offset, trailing_version,
 };
 use crate::store::rows::entry::{commit_key, leaf_key, read_statement_key, statement_key};
-use crate::store::rows::meta::{TIER_FORMAT, tile_key};
+use crate::store::rows::meta::{COLD_KEY_FORMAT, TIER_FORMAT, tile_key};
 use crate::store::rows::{Key, VERSION_BYTES, prefix_end};
 
 /// Statements with this id or a later one stay hot. They record keys, tree heads and jobs, which a running server looks up.
@@ -185,7 +185,7 @@ impl Graph {
     #[must_use]
     pub fn outdated_files(&self) -> Vec<Arc<ColdFile>> {
         let (replica, mut files) = (self.replica(), self.tiers().files.clone());
-        files.retain(|file| replica.cold.filter.is_outdated(file));
+        files.retain(|file| replica.cold.is_outdated(file));
         files
     }
 
@@ -195,7 +195,7 @@ impl Graph {
     /// The file cannot be read.
     pub fn has_removed_rows(&self, file: &ColdFile) -> Result<bool, ColdError> {
         let cold = &self.replica().cold;
-        let index = cold.reader(file)?.index(file)?;
+        let index = cold.index(file)?;
         if cold.filter.may_concern(file.table, &index) {
             for number in 0..index.blocks.len() {
                 if cold.block(file, number)?.1 {
@@ -213,23 +213,32 @@ impl Graph {
     /// This member does not lead the graph, a member cannot apply the entry yet, or the log cannot be written.
     pub fn change_tiers(&self, change: TierChange) -> Result<(), CommitError> {
         self.replica().check_readable(change.boundary)?;
+        self.check_cold_format(match change.key_bytes() {
+            0 => TIER_FORMAT,
+            _ => COLD_KEY_FORMAT,
+        })?;
         let mut body = Vec::new();
         change.encode(&mut body);
-        let refusal = if !self.can_apply(TIER_FORMAT) {
-            format!(
-                "cold history needs storage format {TIER_FORMAT}, which a member does not allow yet"
-            )
-        } else if body.len() > ENTRY_BYTES_MAX / 2 {
-            format!(
+        if body.len() > ENTRY_BYTES_MAX / 2 {
+            let reason = format!(
                 "{} cold files are too many for one entry of the log",
                 change.added.len()
-            )
-        } else {
-            return self
-                .leader()?
-                .put_alone(self, &Entry::Tier(change), body.len());
-        };
-        Err(CommitError::Refused { reason: refusal })
+            );
+            return Err(CommitError::Refused { reason });
+        }
+        self.leader()?
+            .put_alone(self, &Entry::Tier(change), body.len())
+    }
+
+    pub(super) fn check_cold_format(&self, format: u32) -> Result<(), CommitError> {
+        match self.can_apply(format) {
+            true => Ok(()),
+            false => Err(CommitError::Refused {
+                reason: format!(
+                    "this cold history needs storage format {format}, which a member does not allow yet"
+                ),
+            }),
+        }
     }
 }
 

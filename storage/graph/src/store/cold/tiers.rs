@@ -1,19 +1,22 @@
 //! Which rows are cold and in which files, as the log says it and as the store keeps it.
 //!
 //! ```text
-//! change := after boundary leaves count file… count sha256(32)… [removals]
+//! change := after boundary leaves count file… count sha256(32)… [removals [key(32)…]]
 //! file   := table(1) after until rows bytes index bytes, sha256(32) index sha256(32), store name first key last key
-//! row    := file [removals]
+//! row    := file [removals [key(32)]]
 //! ```
 
 use std::sync::Arc;
 
+use super::MEMBERS;
 use crate::error::GraphError;
 use crate::ids::Version;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_u64};
 use crate::store::kv::{Family, OrderedStore, WriteBatch};
-use crate::store::rows::meta::{BOUNDARY_KEY, cold_file_key, cold_file_prefix};
+use crate::store::rows::meta::{
+    BOUNDARY_KEY, RELEASED_PREFIX, cold_file_key, cold_file_prefix, file_mark_key,
+};
 use crate::store::rows::{prefix_end, put_bytes, read_bytes, read_text};
 
 /// The kind of rows in a cold file. Their keys and values are those of the store, but the rows of sets have the segment 0.
@@ -99,6 +102,16 @@ impl ColdTable {
     }
 }
 
+/// The key that encrypts one cold file, and no other.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct FileKey(pub [u8; 32]);
+
+impl std::fmt::Debug for FileKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("FileKey").finish_non_exhaustive()
+    }
+}
+
 /// An immutable file with sorted rows of one table.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ColdFile {
@@ -110,15 +123,15 @@ pub struct ColdFile {
     pub until: Version,
     /// How many rows it has.
     pub rows: u64,
-    /// Its size.
+    /// Its size as it is stored.
     pub bytes: u64,
-    /// How many of its last bytes hold its index.
+    /// How many of the last bytes of its content hold its index.
     pub index_bytes: u64,
-    /// The hash of the whole file, which identifies it.
+    /// The hash of the whole file as it is stored, which identifies it.
     pub sha256: [u8; 32],
     /// The hash of its index, which has the hashes of its blocks.
     pub index_sha256: [u8; 32],
-    /// The URL of its object store.
+    /// The URL of its object store, or [`MEMBERS`].
     pub store: Arc<str>,
     /// Its name within the store.
     pub name: Arc<str>,
@@ -129,9 +142,26 @@ pub struct ColdFile {
     /// It is known to have nothing that so many [removals](crate::redaction::Removals) have removed. All files of one change
     /// have the same number.
     pub removals: u64,
+    /// Its key, if it is encrypted. Either all files of one change have keys, or none has.
+    pub key: Option<FileKey>,
 }
 
 impl ColdFile {
+    /// Whether the members keep it, and no object store.
+    #[must_use]
+    pub fn is_kept(&self) -> bool {
+        *self.store == *MEMBERS
+    }
+
+    /// How its name ends.
+    #[must_use]
+    pub const fn extension(&self) -> &'static str {
+        match self.key {
+            Some(_) => "parquet.enc",
+            None => "parquet",
+        }
+    }
+
     /// Where it lies.
     #[must_use]
     pub fn url(&self) -> String {
@@ -141,7 +171,11 @@ impl ColdFile {
     /// The name that a copy of it has in a backup.
     #[must_use]
     pub fn copy_name(&self) -> String {
-        format!("{}.parquet", retrograph_ledger::Hash(self.sha256))
+        format!(
+            "{}.{}",
+            retrograph_ledger::Hash(self.sha256),
+            self.extension()
+        )
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
@@ -188,22 +222,30 @@ impl ColdFile {
             first_key: read_bytes(reader, what)?.to_vec(),
             last_key: read_bytes(reader, what)?.to_vec(),
             removals: 0,
+            key: None,
         })
     }
 }
 
-/// Appends a number of removals. Programs before format 11 know none, so 0 takes no byte.
-fn put_removals(removals: u64, out: &mut Vec<u8>) {
-    if removals > 0 {
+/// Appends the number of removals and the keys of some files. Programs before format 11 know neither, and then get no byte.
+fn put_tail(files: &[ColdFile], out: &mut Vec<u8>) {
+    let removals = files.iter().map(|file| file.removals).min().unwrap_or(0);
+    let keys = Vec::from_iter(files.iter().filter_map(|file| Some(file.key?.0)));
+    if removals > 0 || !keys.is_empty() {
         put_u64(removals, out);
+        out.extend(keys.as_flattened());
     }
 }
 
-fn read_removals(reader: &mut Reader<'_>) -> Result<u64, DecodeError> {
-    match reader.remaining() {
-        0 => Ok(0),
-        _ => reader.varint("removals"),
+fn read_tail(reader: &mut Reader<'_>, files: &mut [ColdFile]) -> Result<(), DecodeError> {
+    if reader.remaining() > 0 {
+        let (removals, has_keys) = (reader.varint("removals")?, reader.remaining() > 0);
+        for file in files {
+            let key = has_keys.then(|| reader.array("key of a cold file"));
+            (file.removals, file.key) = (removals, key.transpose()?.map(FileKey));
+        }
     }
+    Ok(())
 }
 
 /// An entry of the log that moves the boundary, or that replaces files by others with the same rows.
@@ -222,6 +264,11 @@ pub struct TierChange {
 }
 
 impl TierChange {
+    /// How many bytes at the end of its entry are keys.
+    pub(crate) fn key_bytes(&self) -> usize {
+        self.added.iter().filter_map(|file| file.key).count() * size_of::<FileKey>()
+    }
+
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
         for number in [
             self.after.0,
@@ -236,8 +283,7 @@ impl TierChange {
         }
         put_u64(self.removed.len() as u64, out);
         out.extend(self.removed.as_flattened());
-        let removals = self.added.iter().map(|file| file.removals).min();
-        put_removals(removals.unwrap_or(0), out);
+        put_tail(&self.added, out);
     }
 
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
@@ -253,10 +299,7 @@ impl TierChange {
                 .map(|_| reader.array(what))
                 .collect::<Result<_, _>>()?,
         };
-        let removals = read_removals(reader)?;
-        for file in &mut change.added {
-            file.removals = removals;
-        }
+        read_tail(reader, &mut change.added)?;
         Ok(change)
     }
 }
@@ -288,7 +331,7 @@ impl Tiers {
         while rows.valid() {
             let mut reader = Reader::new(rows.value());
             let mut file = ColdFile::decode(&mut reader)?;
-            file.removals = read_removals(&mut reader)?;
+            read_tail(&mut reader, std::slice::from_mut(&mut file))?;
             tiers.files.push(Arc::new(file));
             rows.next();
         }
@@ -307,6 +350,17 @@ impl Tiers {
         });
     }
 
+    /// Whether there is a file with a hash.
+    #[must_use]
+    pub fn has(&self, sha256: &[u8; 32]) -> bool {
+        self.files.iter().any(|file| file.sha256 == *sha256)
+    }
+
+    /// The files that lie in object stores.
+    pub fn in_stores(&self) -> impl Iterator<Item = &Arc<ColdFile>> {
+        self.files.iter().filter(|file| !file.is_kept())
+    }
+
     /// The files of one table.
     #[must_use]
     pub fn of(&self, table: ColdTable) -> &[Arc<ColdFile>] {
@@ -316,8 +370,7 @@ impl Tiers {
 
     /// Makes a change and adds its rows to a batch, unless it was made for other tiers.
     pub(crate) fn change(&mut self, change: TierChange, batch: &mut WriteBatch) {
-        let has = |hash: &[u8; 32]| self.files.iter().any(|file| file.sha256 == *hash);
-        if change.after != self.boundary || !change.removed.iter().all(has) {
+        if change.after != self.boundary || !change.removed.iter().all(|hash| self.has(hash)) {
             return;
         }
         (self.boundary, self.leaves) = (change.boundary, change.leaves);
@@ -329,7 +382,11 @@ impl Tiers {
         for file in change.added {
             value.clear();
             file.encode(&mut value);
-            put_removals(file.removals, &mut value);
+            put_tail(std::slice::from_ref(&file), &mut value);
+            if file.is_kept() {
+                // The change may have named it among the replaced files too.
+                batch.delete(Family::Meta, &file_mark_key(RELEASED_PREFIX, &file.sha256));
+            }
             batch.put(Family::Meta, &cold_file_key(&file.sha256), &value);
             self.files.push(Arc::new(file));
         }
@@ -346,6 +403,13 @@ impl Tiers {
     fn remove(&mut self, batch: &mut WriteBatch, is_removed: impl Fn(&ColdFile) -> bool) {
         for file in self.files.extract_if(.., |file| is_removed(file)) {
             batch.delete(Family::Meta, &cold_file_key(&file.sha256));
+            if file.is_kept() {
+                batch.put(
+                    Family::Meta,
+                    &file_mark_key(RELEASED_PREFIX, &file.sha256),
+                    &[],
+                );
+            }
         }
     }
 }

@@ -11,6 +11,7 @@
 //! salt      6 ‖ version(6)     → the salt of the commit, or nothing if its properties have their own
 //! salts     7 ‖ version(6) ‖ element(9) → (key salt(32))…
 //! timeline  8 ‖ version(6) ‖ element(9) → the salt of a redacted timeline
+//! piece     9 ‖ sha256(32) ‖ offset(8) → bytes of a cold file that the members keep
 //! touched   := tokens, schema changes, nodes, relationships, each a count and then
 //!              token: kind(1) id    schema change: index id, dropped(1)    id - id before
 //! ```
@@ -35,6 +36,7 @@ const LEAF: u8 = 5;
 const COMMIT_SALT: u8 = 6;
 const PROPERTY_SALTS: u8 = 7;
 const TIMELINE_SALT: u8 = 8;
+const COLD_PIECE: u8 = 9;
 
 fn versioned(tag: u8, version: Version, rest: &[u8]) -> Key {
     let mut key = Key::from(&[tag]);
@@ -59,6 +61,12 @@ pub fn property_salts_key(version: Version, element: ElementId) -> Key {
 #[must_use]
 pub fn timeline_salt_key(version: Version, element: ElementId) -> Key {
     versioned(TIMELINE_SALT, version, &element_key(element))
+}
+
+/// Key of the piece of a cold file that begins at an offset.
+#[must_use]
+pub fn cold_piece_key(sha256: &[u8; 32], offset: u64) -> Key {
+    Key::from(&[&[COLD_PIECE][..], sha256, &offset.to_be_bytes()].concat()[..])
 }
 
 /// The ranges of the rows that only the effects of commits before a version need.

@@ -32,6 +32,8 @@
 //! 27 ‖ id                            → nothing: an erasure after which all openings were examined
 //! 28                                 → the number of removals, and the log index of the last
 //! 29                                 → the number of removals that this member has scrubbed
+//! 30 ‖ sha256(32)                    → how many bytes have arrived of a cold file that the members are to keep
+//! 31 ‖ sha256(32)                    → nothing: the pieces of that file are to be removed
 //! ```
 
 use std::sync::Arc;
@@ -78,6 +80,9 @@ pub const GUARD_FORMAT: u32 = 11;
 
 /// The format of a graph that has a [redaction](crate::redaction).
 pub const REDACTION_FORMAT: u32 = 11;
+
+/// The format of a graph that has encrypted cold files, or keeps cold files on the members.
+pub const COLD_KEY_FORMAT: u32 = 11;
 
 /// The newest store format that this program reads.
 pub const NEWEST_FORMAT: u32 = REDACTION_FORMAT;
@@ -137,6 +142,16 @@ pub const REDACTIONS_PREFIX: [u8; 1] = [25];
 pub const REMOVALS_KEY: [u8; 1] = [28];
 /// Key of the number of removals that are scrubbed.
 pub const SCRUBBED_KEY: [u8; 1] = [29];
+/// The common start of the keys of the cold files whose pieces are arriving.
+pub const ARRIVING_PREFIX: [u8; 1] = [30];
+/// The common start of the keys of the cold files whose pieces are to be removed.
+pub const RELEASED_PREFIX: [u8; 1] = [31];
+
+/// Key of the mark that a cold file has under one of these two prefixes.
+#[must_use]
+pub fn file_mark_key([tag]: [u8; 1], sha256: &[u8; 32]) -> Key {
+    tagged(tag, &[sha256])
+}
 
 /// Key of the redaction that is the commit of a version.
 #[must_use]

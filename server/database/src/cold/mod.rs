@@ -1,15 +1,20 @@
 //! The extension point for cold history. The crate `retrograph-cold` implements it.
 
+mod place;
+mod stores;
+
 use std::error::Error;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use retrograph_graph::Graph;
-use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex};
+use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles};
 use retrograph_graph::ids::SystemTime;
+use retrograph_graph::{CommitInfo, Graph};
 
+pub use self::place::ColdPlace;
+pub use self::stores::{FormerStore, Holder};
 use crate::data_dir::{DataDirError, write_durably};
 use crate::database::{Database, DatabaseError};
 use crate::erasure::Remainder;
@@ -26,15 +31,27 @@ pub enum ColdTierError {
     Absent,
     /// Not all members know the format.
     #[error(
-        "cold history needs format 8: upgrade all members, and start them without --format-level"
+        "this cold history needs format {0}: upgrade all members, and start them without --format-level"
     )]
-    FormatHeld,
+    FormatHeld(u32),
     /// The periods and the store do not go together.
     #[error("{0}")]
     Periods(&'static str),
+    /// The object store does not answer. Another attempt may succeed.
+    #[error(transparent)]
+    Unreachable(Box<dyn Error + Send + Sync>),
     /// The object store cannot be used.
     #[error(transparent)]
     Store(Box<dyn Error + Send + Sync>),
+}
+
+impl From<ColdError> for ColdTierError {
+    fn from(error: ColdError) -> Self {
+        match error {
+            ColdError::Unreachable { .. } => Self::Unreachable(error.into()),
+            _ => Self::Store(error.into()),
+        }
+    }
 }
 
 /// What a member has done with cold files since it started.
@@ -54,39 +71,50 @@ pub struct ColdStatistics {
 
 /// Gives a database access to the cold files of its graphs.
 pub trait ColdTier: ColdReader {
-    /// Checks that a URL is valid and that there are credentials for it. No request is sent.
+    /// Checks that the URL of a place is valid and that there are credentials for it. No request is sent.
     ///
     /// # Errors
     /// It is not, or there are none.
-    fn check(&self, url: &str) -> Result<(), ColdTierError>;
+    fn check(&self, place: &ColdPlace) -> Result<(), ColdTierError>;
 
-    /// All bytes of a file, checked against its hash.
+    /// All bytes of a file in an object store, checked against its hash.
     ///
     /// # Errors
     /// The file cannot be read, or is not the one that the log names.
     fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError>;
 
-    /// Makes a new copy of a graph a holder of the files that it names, so that no other graph deletes them. Files that are
-    /// missing from their store are put back from the folder `copies`.
+    /// Makes a new copy of a graph a holder of the files that it names, so that no other graph deletes them. Files that their
+    /// store lacks or may be deleting, and files outside of `place`, are written anew from the folder `copies`.
     ///
     /// # Errors
     /// The store cannot be written, or a file is in neither place.
-    fn adopt(&self, graph: &Graph, copies: &Path) -> Result<(), ColdTierError>;
+    fn adopt(
+        &self,
+        holder: &Holder,
+        copies: &Path,
+        place: Option<&ColdPlace>,
+    ) -> Result<(), ColdTierError>;
 
-    /// Replaces the files of a graph that this member leads, if they have something that a redaction has removed.
+    /// Replaces the files of a group's graph, which this member leads, if they have something that a redaction has removed.
     ///
     /// # Errors
     /// The store cannot be read or written, or `go_on` has ended the work.
-    fn scrub(&self, graph: &Arc<Graph>, go_on: &dyn Fn() -> bool) -> Result<(), ColdTierError>;
+    fn scrub(
+        &self,
+        database: &Database,
+        group: u64,
+        go_on: &dyn Fn() -> bool,
+    ) -> Result<(), ColdTierError>;
 
-    /// Deletes the files that are due in the stores of a graph. Returns the stores that still have a file which was replaced
-    /// before an instant, or a list of a graph from before it.
+    /// Deletes the files that are due in the stores of some graphs, and in the [former stores](Database::former_cold_stores).
+    /// Returns the stores that still have a file which was replaced or dropped before an instant.
     ///
     /// # Errors
     /// A store cannot be read or written.
     fn remainders(
         &self,
-        graph: &Graph,
+        database: &Database,
+        graphs: &[&Arc<Graph>],
         before: SystemTime,
     ) -> Result<Vec<Remainder>, ColdTierError>;
 
@@ -109,12 +137,17 @@ impl ColdAccess {
 }
 
 impl ColdReader for ColdAccess {
-    fn index(&self, file: &ColdFile) -> Result<Arc<FileIndex>, ColdError> {
-        self.tier(file)?.index(file)
+    fn index(&self, file: &ColdFile, kept: &KeptFiles) -> Result<Arc<FileIndex>, ColdError> {
+        self.tier(file)?.index(file, kept)
     }
 
-    fn block(&self, file: &ColdFile, number: usize) -> Result<Arc<Block>, ColdError> {
-        self.tier(file)?.block(file, number)
+    fn block(
+        &self,
+        file: &ColdFile,
+        number: usize,
+        kept: &KeptFiles,
+    ) -> Result<Arc<Block>, ColdError> {
+        self.tier(file)?.block(file, number, kept)
     }
 }
 
@@ -147,22 +180,36 @@ impl Database {
 
     fn read_cold_file(&self, file: &ColdFile) -> Result<Vec<u8>, DatabaseError> {
         let read = self.cold_tier()?.read_file(file);
-        Ok(read.map_err(|error| ColdTierError::Store(error.into()))?)
+        Ok(read.map_err(ColdTierError::from)?)
     }
 
     /// Lets a fork or a restored graph share the cold files of its original, which is in the database `source`. A restored database
     /// keeps them in its folder until it is confirmed.
     pub(crate) fn adopt_cold_files(
         &self,
-        copy: &Graph,
+        (group, copy): (u64, &Arc<Graph>),
         source: &Self,
+        place: Option<&ColdPlace>,
+        by: &CommitInfo,
     ) -> Result<(), DatabaseError> {
         let copies = source.path().join(COLD_FOLDER);
-        if copy.tiers().files.is_empty() {
+        if copy.tiers().in_stores().next().is_none() {
             return Ok(());
         }
         if !self.is_unconfirmed() {
-            return Ok(self.cold_tier()?.adopt(copy, &copies)?);
+            // The list of a copy that fails is removed with those of the dropped graphs.
+            let known = Vec::from_iter(self.former_cold_stores()?.into_iter().map(|it| it.url));
+            let tiers = copy.tiers();
+            let urls = tiers.in_stores().map(|file| Arc::clone(&file.store));
+            let is_used = |url: &Arc<str>| place.is_none_or(|place| place.url == *url);
+            self.note_cold_stores(
+                urls.filter(|url| is_used(url) && !known.contains(url))
+                    .collect(),
+                by,
+            )?;
+            return Ok(self
+                .cold_tier()?
+                .adopt(&self.cold_holder(group, copy), &copies, place)?);
         }
         keep_copies(copy, self.path(), |file| {
             match fs::read(copies.join(file.copy_name())) {
@@ -180,7 +227,7 @@ fn keep_copies(
     read: impl Fn(&ColdFile) -> Result<Vec<u8>, DatabaseError>,
 ) -> Result<(), DatabaseError> {
     let folder = directory.join(COLD_FOLDER);
-    for file in &graph.tiers().files {
+    for file in graph.tiers().in_stores() {
         let path = folder.join(file.copy_name());
         // A fork may have brought it already.
         if path.exists() {
