@@ -52,6 +52,13 @@ impl Receive for Cluster {
                 let digested = serde_json::to_vec(&digested);
                 return Ok(digested.map_err(|error| error.to_string())?.into());
             }
+            if topic == topic::DIGEST_ROWS {
+                let question = serde_json::from_slice(&question);
+                let digested =
+                    cluster.digest_rows(&question.map_err(|error| error.to_string())?)?;
+                let digested = serde_json::to_vec(&digested);
+                return Ok(digested.map_err(|error| error.to_string())?.into());
+            }
             if topic == topic::RULES {
                 let caught_up = cluster.database.catch_up(cluster.database.system_graph());
                 return caught_up

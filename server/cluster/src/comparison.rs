@@ -1,7 +1,7 @@
 //! Comparing the copies of a graph that the members have.
 //!
-//! The member that asks goes over the elements stretch by stretch, as they were at one version, and has the others
-//! digest the same. A copy that differs from those of a majority is taken out of use.
+//! The member that asks goes over the elements, their adjacency and the indexes stretch by stretch, as they were at one
+//! version, and has the others digest the same. A copy that differs from those of a majority is taken out of use.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Weak};
@@ -9,16 +9,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use retrograph_errors::chain;
-use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, Version};
-use retrograph_graph::{Graph, StretchEnd};
+use retrograph_graph::ids::{ElementId, IndexId, LabelId, NodeId, RelationshipId, Version};
+use retrograph_graph::{Graph, GraphError, IndexSet, Stretch, StretchEnd};
 use retrograph_raft::MemberId;
 use retrograph_runtime::{Schedule, Task, Tasks};
 use serde::{Deserialize, Serialize};
 use tracing::{error, info, warn};
 
-use crate::{Cluster, Located};
+use crate::{Cluster, Located, topic};
 
-/// How many elements are compared at once.
+/// How many elements, or rows of an index, are compared at once.
 const STRETCH_ELEMENTS: u64 = 10_000;
 
 /// How often all graphs are compared, and how long after its start a member begins with it.
@@ -42,6 +42,28 @@ pub(crate) struct Question {
     end: Option<u64>,
 }
 
+/// Some of the rows that follow from elements.
+#[derive(Serialize, Deserialize)]
+enum Rows {
+    /// The adjacency of the nodes from one id up to another.
+    Adjacency([u64; 2]),
+    /// The rows of a label or of a rule from one on, and before another unless they are the rest.
+    Index {
+        is_label: bool,
+        id: u32,
+        first: Vec<u8>,
+        end: Option<Vec<u8>>,
+    },
+}
+
+/// Such rows as one member asks another for them.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct RowQuestion {
+    graph: String,
+    version: u64,
+    rows: Rows,
+}
+
 /// What another member answers.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Digested {
@@ -50,6 +72,16 @@ pub(crate) struct Digested {
     /// The version of the last redaction that it has applied. Members before format 11 do not say.
     #[serde(default)]
     redacted_at: u64,
+}
+
+impl<K> From<&Stretch<K>> for Digested {
+    fn from(stretch: &Stretch<K>) -> Self {
+        Self {
+            count: stretch.count,
+            digest: stretch.digest,
+            redacted_at: stretch.redacted_at.0,
+        }
+    }
 }
 
 /// What came of a comparison.
@@ -89,11 +121,40 @@ impl Cluster {
         let first = question.element(question.first);
         let stretch = graph.stretch(version, first, end);
         let stretch = stretch.map_err(|error| chain(&error))?;
-        Ok(Digested {
-            count: stretch.count,
-            digest: stretch.digest,
-            redacted_at: stretch.redacted_at.0,
-        })
+        Ok(Digested::from(&stretch))
+    }
+
+    /// The same for rows that follow from elements. There is no digest of an index that has been dropped meanwhile.
+    pub(crate) fn digest_rows(&self, question: &RowQuestion) -> Result<Option<Digested>, String> {
+        let (graph, version) = (self.graph(&question.graph)?, Version(question.version));
+        // The last steps of an index build may follow the commit of the version.
+        self.catch_up(&graph)?;
+        let stretch = match &question.rows {
+            Rows::Adjacency([first, end]) => {
+                graph.adjacency_stretch(version, *first..*end).map(Some)
+            }
+            Rows::Index {
+                is_label,
+                id,
+                first,
+                end,
+            } => {
+                let set = match is_label {
+                    true => IndexSet::Label(LabelId(*id)),
+                    false => IndexSet::Rule(IndexId(*id)),
+                };
+                graph.index_stretch(
+                    version,
+                    set,
+                    first,
+                    end.clone().map_or(StretchEnd::Last, StretchEnd::Before),
+                )
+            }
+        };
+        Ok(stretch
+            .map_err(|error| chain(&error))?
+            .as_ref()
+            .map(Digested::from))
     }
 
     /// Compares the copies of a graph as of now. A copy that differs from those of a majority of the members is taken
@@ -105,59 +166,35 @@ impl Cluster {
     ) -> Result<Comparison, String> {
         let graph = self.graph(name)?;
         self.catch_up(&graph)?;
-        let version = graph.latest();
         let holders = self.database().holders().map_err(|error| chain(&error))?;
-        let all = holders.get(name).cloned().unwrap_or_default();
-        let (mut lost, mut differing) = (BTreeSet::new(), BTreeSet::new());
-        let mut elements = 0;
-        for is_relationship in [false, true] {
-            let mut first = Some(0);
-            while let Some(from) = first {
-                let begun = Instant::now();
-                let mut question = Question {
-                    graph: name.to_owned(),
-                    version: version.0,
-                    is_relationship,
-                    first: from,
-                    end: None,
-                };
-                let end = StretchEnd::Count(STRETCH_ELEMENTS);
-                let own = graph.stretch(version, question.element(from), end);
-                let own = own.map_err(|error| chain(&error))?;
-                question.end = own.next.map(number);
-                let mut digests = HashMap::from([(self.member(), (own.count, own.digest))]);
-                let mut is_overtaken = false;
-                for member in &all {
-                    // One that did not answer would hold up every stretch.
-                    if *member == self.member() || lost.contains(member) {
-                        continue;
-                    }
-                    match self.ask_digest(*member, &question) {
-                        Ok(told) if told.redacted_at != own.redacted_at.0 => is_overtaken = true,
-                        Ok(told) => drop(digests.insert(*member, (told.count, told.digest))),
-                        Err(reason) => {
-                            warn!(%member, graph = name, reason, "a copy cannot be compared");
-                            lost.insert(*member);
-                        }
-                    }
-                }
-                if is_overtaken {
-                    return Err(
-                        "an erasure has changed the graph meanwhile; compare it again".to_owned(),
-                    );
-                }
-                differing.extend(outliers(&digests, all.len())?);
-                elements += own.count;
-                first = question.end;
-                rest(begun.elapsed());
-            }
+        let mut walk = Walk {
+            cluster: self,
+            graph: &graph,
+            name,
+            version: graph.latest(),
+            all: holders.get(name).cloned().unwrap_or_default(),
+            lost: BTreeSet::new(),
+            differing: BTreeSet::new(),
+            begun: Instant::now(),
+            rest: &mut rest,
+        };
+        let elements = walk.elements(false)? + walk.elements(true)?;
+        for set in graph.index_sets(walk.version) {
+            walk.index(set)?;
         }
+        let Walk {
+            version,
+            all,
+            lost,
+            differing,
+            ..
+        } = walk;
         for member in &differing {
             self.withdraw(*member, &graph, name, version);
         }
         let state = |member: MemberId| match differing.contains(&member) {
             true => Some(false),
-            false => (!lost.contains(&member)).then_some(true),
+            false => lost.iter().all(|(lost, _)| *lost != member).then_some(true),
         };
         Ok(Comparison {
             version,
@@ -222,6 +259,126 @@ impl Cluster {
                 Err(reason) => error!(graph = &*name, reason, "its copies cannot be compared"),
             }
         }
+    }
+}
+
+/// A comparison that is under way.
+struct Walk<'w> {
+    cluster: &'w Cluster,
+    graph: &'w Graph,
+    name: &'w str,
+    version: Version,
+    /// The holders of the graph, those that have not answered a topic, and those whose copies differ.
+    all: BTreeSet<MemberId>,
+    lost: BTreeSet<(MemberId, &'static str)>,
+    differing: BTreeSet<MemberId>,
+    /// When the work since the last rest began.
+    begun: Instant,
+    rest: &'w mut dyn FnMut(Duration),
+}
+
+fn unread(error: GraphError) -> String {
+    chain(&error)
+}
+
+impl Walk<'_> {
+    /// Compares all relationships, or all nodes with their adjacency. Returns how many elements there are.
+    fn elements(&mut self, is_relationship: bool) -> Result<u64, String> {
+        let (mut next, mut count) = (Some(0), 0);
+        while let Some(first) = next {
+            let mut question = Question {
+                graph: self.name.to_owned(),
+                version: self.version.0,
+                is_relationship,
+                first,
+                end: None,
+            };
+            let end = StretchEnd::Count(STRETCH_ELEMENTS);
+            let own = self
+                .graph
+                .stretch(self.version, question.element(first), end)
+                .map_err(unread)?;
+            next = own.next.map(number);
+            (question.end, count) = (next, count + own.count);
+            self.judge(&Digested::from(&own), topic::DIGEST, &question)?;
+            if !is_relationship {
+                let end = next.unwrap_or(u64::MAX);
+                let own = self
+                    .graph
+                    .adjacency_stretch(self.version, first..end)
+                    .map_err(unread)?;
+                self.judge_rows(&own, Rows::Adjacency([first, end]))?;
+            }
+        }
+        Ok(count)
+    }
+
+    fn index(&mut self, set: IndexSet) -> Result<(), String> {
+        let (mut next, end) = (Some(Vec::new()), || StretchEnd::Count(STRETCH_ELEMENTS));
+        while let Some(first) = next
+            && let Some(own) = self
+                .graph
+                .index_stretch(self.version, set, &first, end())
+                .map_err(unread)?
+        {
+            let (is_label, id) = match set {
+                IndexSet::Label(label) => (true, label.0),
+                IndexSet::Rule(rule) => (false, rule.0),
+            };
+            self.judge_rows(
+                &own,
+                Rows::Index {
+                    is_label,
+                    id,
+                    first,
+                    end: own.next.clone(),
+                },
+            )?;
+            next = own.next;
+        }
+        Ok(())
+    }
+
+    fn judge_rows(&mut self, own: &Stretch<Vec<u8>>, rows: Rows) -> Result<(), String> {
+        let question = RowQuestion {
+            graph: self.name.to_owned(),
+            version: self.version.0,
+            rows,
+        };
+        self.judge(&own.into(), topic::DIGEST_ROWS, &question)
+    }
+
+    /// Has the other members digest the same stretch, and notes those that differ.
+    fn judge(
+        &mut self,
+        own: &Digested,
+        topic: &'static str,
+        question: &impl Serialize,
+    ) -> Result<(), String> {
+        let this = self.cluster.member();
+        let mut digests = HashMap::from([(this, (own.count, own.digest))]);
+        for &member in &self.all {
+            // One that did not answer would hold up every stretch. A member of an older release knows only some topics.
+            if member == this || self.lost.contains(&(member, topic)) {
+                continue;
+            }
+            match self.cluster.ask_digest(member, topic, question) {
+                Ok(Some(told)) if told.redacted_at != own.redacted_at => {
+                    return Err(
+                        "an erasure has changed the graph meanwhile; compare it again".to_owned(),
+                    );
+                }
+                Ok(told) => digests.extend(told.map(|told| (member, (told.count, told.digest)))),
+                Err(reason) => {
+                    warn!(%member, graph = self.name, reason, "a copy cannot be compared");
+                    self.lost.insert((member, topic));
+                }
+            }
+        }
+        self.differing.extend(outliers(&digests, self.all.len())?);
+        (self.rest)(self.begun.elapsed());
+        self.begun = Instant::now();
+        Ok(())
     }
 }
 
