@@ -121,6 +121,7 @@ impl Cluster {
             && !self.has_wrong_clock.load(Ordering::Relaxed)
             && !self.database.is_out_of_touch()
             && !is_drained()
+            && self.stand_ins().is_empty()
     }
 
     /// Tells the database what the others have said, and ends the delegations to this member if they no longer apply.
@@ -148,6 +149,7 @@ impl Cluster {
             .values()
             .all(|heard| heard.status.awaits_leases);
         others.absent.clone_from(&self.silent.lock());
+        others.stand_ins = self.stand_ins();
         self.database.note_others(others);
         if leader == Some(self.member) || is_recalled_by_nobody || !self.accepts_delegations() {
             self.database.end_delegations();

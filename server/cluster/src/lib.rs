@@ -19,7 +19,7 @@ use retrograph_identity::Authenticator;
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Peer, Progress, Stamp, explain};
 use retrograph_runtime::Task;
-use retrograph_server::{Database, Leader};
+use retrograph_server::{Database, Disk, Leader};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -27,6 +27,7 @@ use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 mod answers;
+mod archive;
 mod balance;
 pub mod bookmark;
 mod clearing;
@@ -108,6 +109,8 @@ mod topic {
     pub const DRAIN: &str = "drain";
     /// A stretch of elements is to be digested.
     pub const DIGEST: &str = "digest";
+    /// Rows of adjacency or of an index are to be digested.
+    pub const DIGEST_ROWS: &str = "digest-rows";
     /// The copy of a graph is not to be used any more.
     pub const WITHDRAW: &str = "withdraw";
     /// The history of a group is to be final up to an instant.
@@ -198,6 +201,12 @@ struct Status {
     /// The imports that it runs, by their ids, and whether each is cancelled.
     #[serde(default)]
     imports: BTreeMap<String, bool>,
+    /// How full the disk of its data directory is.
+    #[serde(default)]
+    disk_used_percent: Option<u64>,
+    /// How its archive is, if it has one.
+    #[serde(default)]
+    archive: Option<archive::Archive>,
 }
 
 /// What was heard of another member.
@@ -234,6 +243,8 @@ pub struct Cluster {
     balances: AtomicBool,
     /// Whether the clock of its machine differs from those of the others.
     has_wrong_clock: AtomicBool,
+    /// When it last handed over the lead because it could not archive.
+    gave_way: Mutex<Option<Instant>>,
 }
 
 impl std::fmt::Debug for Cluster {
@@ -272,6 +283,7 @@ impl Cluster {
             writers: Arc::default(),
             balances: AtomicBool::new(false),
             has_wrong_clock: AtomicBool::new(false),
+            gave_way: Mutex::default(),
         });
         cluster
             .network
@@ -445,6 +457,8 @@ impl Cluster {
             is_out_of_touch: self.database.is_out_of_touch(),
             silent,
             imports: self.database.running_imports(),
+            archive: self.archive(),
+            disk_used_percent: self.database.disk().map(Disk::used_percent),
             voters: voters
                 .into_iter()
                 .map(|(name, ids)| (name.to_string(), ids.iter().map(|id| id.0).collect()))
@@ -716,6 +730,7 @@ async fn listen_around(cluster: Weak<Cluster>) {
         }
         let members = tokio::task::spawn_blocking(move || {
             compared.hand_over_if_drained();
+            compared.keep_archiving();
             let members = compared.database.members();
             if let (Ok([_]), Some(clock)) = (members.as_deref(), compared.database.member_clock()) {
                 // Nobody else can say which time is right.

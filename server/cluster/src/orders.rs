@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tracing::{debug, info};
 
 use crate::comparison::Comparison;
-use crate::comparison::{Digested, Question};
+use crate::comparison::Digested;
 use crate::{COPY_TIME, Cluster, DIGEST_TIME, ELECTION_TIME, Located, PATIENCE, topic};
 
 /// How long to wait before a region is announced again.
@@ -155,11 +155,12 @@ impl Cluster {
     pub(crate) fn ask_digest(
         &self,
         member: MemberId,
-        question: &Question,
-    ) -> Result<Digested, String> {
+        topic: &'static str,
+        question: &impl Serialize,
+    ) -> Result<Option<Digested>, String> {
         let peer = self.peer(member)?;
         let question = serde_json::to_vec(question).map_err(|error| error.to_string())?;
-        let answer = self.network.ask(&peer, topic::DIGEST, question.into());
+        let answer = self.network.ask(&peer, topic, question.into());
         let answer = self.wait(DIGEST_TIME, &peer, answer)?;
         serde_json::from_slice(&answer).map_err(|error| error.to_string())
     }

@@ -27,6 +27,8 @@ pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
         ("behind", Type::Map),
         ("isDrained", Type::Boolean),
         ("region", Type::String),
+        ("archiveLagMs", Type::Integer),
+        ("diskUsedPercent", Type::Integer),
     ];
     let members = Procedure {
         name: "cluster.members".to_owned(),
@@ -44,7 +46,8 @@ pub(crate) fn procedures(cluster: &Arc<Cluster>) -> Vec<Procedure> {
             let latest = latest(&states);
             let rows = states.iter().map(|state| {
 let region = cluster.database().region_of(state.id).map_or(Value::Null, Value::String);
-[row(state, leader, &latest), vec![region]].concat() });
+let [lag, disk] = [state.archive_lag_ms, state.disk_used_percent].map(|it| it.map_or(Value::Null, count));
+[row(state, leader, &latest), vec![region, lag, disk]].concat() });
             rows.into_iter().try_for_each(sink)
         }),
     };
@@ -193,7 +196,7 @@ fn comparison(cluster: &Arc<Cluster>) -> Procedure {
     ];
     Procedure {
         name: NAME.to_owned(),
-        description: "Compares the copies of a graph that the members have, element by element. One that differs from \
+        description: "Compares the copies of a graph that the members have: elements, adjacency and indexes. One that differs from \
                       those of a majority is taken out of use. Null stands for a member that did not answer."
             .to_owned(),
         parameters: vec![("graph".to_owned(), Type::String)],

@@ -27,6 +27,10 @@ pub struct MemberState {
     pub(crate) is_drained: bool,
     /// By how much its clock is ahead of that of this member, in microseconds.
     pub clock_offset: Option<i64>,
+    /// For how many milliseconds its commits may be missing in the archive, if it has one.
+    pub(crate) archive_lag_ms: Option<u64>,
+    /// How full its disk was when it last answered.
+    pub(crate) disk_used_percent: Option<u64>,
     /// The graphs that it has or is to have.
     pub graphs: BTreeMap<String, GraphCopy>,
 }
@@ -62,6 +66,11 @@ impl Cluster {
             version: status.map(|status| status.version.clone()),
             is_up,
             clock_offset,
+            disk_used_percent: status.and_then(|status| status.disk_used_percent),
+            archive_lag_ms: status
+                .and_then(|status| status.archive)
+                .filter(|_| is_up)
+                .map(|it| it.lag_ms),
             graphs: copies(id, status, &holders, |graph| match leaders.get(graph) {
                 Some(Leader::Here) => Some(id == self.member),
                 Some(Leader::Elsewhere(leader)) => Some(is_up && *leader == id),
