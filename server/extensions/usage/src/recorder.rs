@@ -203,10 +203,10 @@ impl Recorder {
     }
 
     fn host(&self, certificate_ends: Option<SystemTime>) -> Host {
-        let disk = rustix::fs::statvfs(self.database.path());
-        let [disk_free, disk_size] = disk.map_or([0; 2], |disk| {
-            [disk.f_bavail, disk.f_blocks].map(|blocks| blocks.saturating_mul(disk.f_frsize))
-        });
+        let [disk_free, disk_size] = self
+            .database
+            .disk()
+            .map_or([0; 2], |disk| [disk.free, disk.size]);
         Host {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             disk_free,

@@ -12,6 +12,7 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_identity::{Call, Entry, ForUsers, Rows};
+use retrograph_server::JobProgress;
 use retrograph_usage::{HOUR, UsageRecord, hour_of};
 
 use crate::asking::{self, giving, rows_of};
@@ -71,6 +72,7 @@ fn rows(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     for owned in Owned::all(call.directory.database(), search.tenant.as_deref())? {
         search.graph(&owned)?;
     }
+    search.server_jobs()?;
     search.members()?;
     search.load()?;
     search.events.sort_by_key(|event| event.time);
@@ -223,6 +225,28 @@ impl Search<'_, '_, '_> {
                 ));
             }
             before = after;
+        }
+        Ok(())
+    }
+
+    /// Backups, moves and the other jobs of the server, whichever tenant they concern, because all share its disks and processors.
+    fn server_jobs(&mut self) -> Result<(), QueryError> {
+        let jobs = JobProgress::all(self.call.directory.database().system_graph(), |_| true)?;
+        for JobProgress { started, last } in &jobs {
+            if started.0 < self.period.end && last.time >= self.period.start {
+                let remark = last
+                    .remark
+                    .as_ref()
+                    .map_or_else(String::new, |it| format!(": {it}"));
+                self.events.push(Event {
+                    time: started.0,
+                    kind: "job",
+                    tenant: None,
+                    subject: last.graph.clone().unwrap_or_else(|| "system".to_owned()),
+                    user: Some(last.actor.as_str().into()),
+                    details: format!("{} `{}` started{remark}", last.kind, last.job),
+                });
+            }
         }
         Ok(())
     }

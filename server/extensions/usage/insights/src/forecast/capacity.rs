@@ -179,6 +179,25 @@ impl Forecast<'_, '_, '_> {
         Ok(warnings)
     }
 
+    /// The members whose disks are full now, or were when they last answered, with the percentages. Such a member cannot write that
+    /// to the usage record.
+    fn full_disks(&self) -> Result<Vec<(u64, u64)>, QueryError> {
+        let database = self.call.directory.database();
+        let mut all = match (&self.tenant, database.is_member()) {
+            (Some(_), _) => Vec::new(),
+            (None, false) => Vec::from_iter(database.disk().map(|disk| (1, disk.used_percent()))),
+            (None, true) => {
+                let members = rows_of(self.call, "cluster.members")?;
+                members
+                    .iter()
+                    .map(|it| (it.count("id"), it.count("diskUsedPercent")))
+                    .collect()
+            }
+        };
+        all.retain(|(_, percent)| *percent as f64 >= 100.0 * FULL);
+        Ok(all)
+    }
+
     /// Disks and certificates, of which tenants are not told.
     pub(super) fn members(&self) -> Result<Vec<Warning>, QueryError> {
         let (mut members, mut warnings) =
@@ -193,6 +212,16 @@ impl Forecast<'_, '_, '_> {
                 .or_default()
                 .insert(run.hour - run.hour.rem_euclid(DAY), run);
         }
+        let full = self.full_disks()?;
+        let is_named = |member: &u64| full.iter().any(|(id, _)| id == member);
+        warnings.extend(full.iter().map(|(member, percent)| Warning {
+            time: self.now,
+            tenant: None,
+            kind: Risk::Disk,
+            subject: format!("member {member}"),
+            reason: format!("its disk is {percent} % full"),
+            fix: None,
+        }));
         for (member, days) in members {
             let Some(host) = days
                 .values()
@@ -229,6 +258,7 @@ impl Forecast<'_, '_, '_> {
             match Trend::of(&self.daily(|day| used(&days.get(&day)?.host)))
                 .filter(|trend| trend.slope > 0.0)
             {
+                _ if is_named(&member) => {}
                 _ if present >= FULL * size => warn(self.now, Risk::Disk, state),
                 Some(trend) => {
                     let ahead =
