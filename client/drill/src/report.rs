@@ -191,9 +191,25 @@ impl Report {
     /// Whether the cluster has lost no commit and has come back from every fault.
     #[must_use]
     pub fn has_passed(&self) -> bool {
+        self.failure().is_none()
+    }
+
+    /// What went wrong in the first phase that has not passed.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
         self.phases
             .iter()
-            .all(|phase| phase.lost_commits == Some(0))
+            .find_map(|phase| match phase.lost_commits {
+                Some(0) => None,
+                Some(lost) => Some(format!(
+                    "{lost} acknowledged commits were missing after the phase `{}`",
+                    phase.name
+                )),
+                None => Some(format!(
+                    "the cluster did not come back after the phase `{}`",
+                    phase.name
+                )),
+            })
     }
 
     /// The report as one page. `source` names the backup, and `runbook` is the address of the runbook.

@@ -135,7 +135,11 @@ pub fn run(arguments: &DrillArguments) -> Result<(), Failure> {
         is_stopped,
     };
     terminal::remark(&format!("seed {}", options.seed));
-    let report = retrograph_drill::run(&options, &terminal::remark)?;
+    let report =
+        retrograph_drill::run(&options, &terminal::remark).map_err(|error| match error {
+            DrillError::Stopped => error.into(),
+            error => with_logs(error.into(), folder.path()),
+        })?;
     if report.usable == 0 {
         terminal::complain(
             "warning: the backup has no receipt that could be replayed, so the load was the drill's own; see `retrograph receipts keep`",
@@ -168,12 +172,35 @@ pub fn run(arguments: &DrillArguments) -> Result<(), Failure> {
             .iter()
             .map(|phase| row(phase, &arguments.runbook)),
     )?;
-    match report.has_passed() {
-        true => Ok(()),
-        false => Err(Failure::new(
-            "a commit was lost, or the cluster did not come back from a fault",
+    match report.failure() {
+        None => Ok(()),
+        Some(failure) => Err(with_logs(Failure::new(failure), folder.path())),
+    }
+}
+
+/// Saves the logs of a failed drill from its folder, which is removed with its copies of the data, and names their place.
+fn with_logs(failure: Failure, folder: &Path) -> Failure {
+    let save = || -> Result<PathBuf, Failure> {
+        let kept = scratch::folder("retrograph-drill-logs")?;
+        let failed = |error| Failure::new(format!("{error}"));
+        for entry in std::fs::read_dir(folder).map_err(failed)? {
+            let entry = entry.map_err(failed)?;
+            if entry.path().extension().is_some_and(|end| end == "log") {
+                std::fs::copy(entry.path(), kept.path().join(entry.file_name())).map_err(failed)?;
+            }
+        }
+        Ok(kept.keep())
+    };
+    match save() {
+        Ok(kept) => terminal::complain(&format!(
+            "the logs of the members are in {}",
+            kept.display()
+        )),
+        Err(error) => terminal::complain(&format!(
+            "warning: the logs of the members cannot be kept: {error}"
         )),
     }
+    failure
 }
 
 impl From<DrillError> for Failure {
