@@ -271,6 +271,58 @@ fn related_elements_are_reported_and_can_be_included() {
 }
 
 #[test]
+fn a_merged_duplicate_with_another_spelling_is_reported_and_erased_only_on_request() {
+    let site = with_plain_people();
+    site.owner(
+        "g",
+        "MATCH (s:Shop) CREATE (:Person {id: 3, name: 'Zqxjw Kwirbl'})-[:VISITED]->(s)",
+    );
+    let merge = "MATCH (p:Person {id: 1}), (d:Person {id: 3}) \
+                 CALL apoc.refactor.mergeNodes([p, d], {properties: 'discard'}) YIELD node RETURN node.id";
+    site.owner("g", merge);
+    // A person whom the subject has succeeded looks the same.
+    let planned = site.request(
+        "{properties: ['name'], include: ['twins'], dryRun: true}",
+        "elements, related",
+    );
+    assert!(
+        planned.starts_with("1,") && planned.contains("merged: n:"),
+        "{planned}"
+    );
+    assert_eq!(
+        site.request(
+            "{properties: ['name'], include: ['merged']}",
+            "state, elements"
+        ),
+        "final,2"
+    );
+    assert!(!site.has_in_files("Kwirbl") && site.has_in_files("Omar Veld"));
+}
+
+#[test]
+fn a_value_that_only_a_fork_has_copied_is_named_with_that_fork() {
+    let site = with_plain_people();
+    site.owner("g", "FORK GRAPH g AS trial");
+    site.owner(
+        "trial",
+        "MATCH (p:Person {id: 1}) CREATE (:Letter {to: p.name})",
+    );
+    let related = site.request("{properties: ['name'], dryRun: true}", "related");
+    assert!(
+        related.contains("of graph `trial` has or had a value of the subject in to"),
+        "{related}"
+    );
+    let outcome = site.request(
+        "{properties: ['name'], include: ['matches']}",
+        "state, waitsFor",
+    );
+    assert!(
+        outcome.starts_with("partial,") && outcome.contains("erase it there"),
+        "{outcome}"
+    );
+}
+
+#[test]
 fn an_element_that_retention_has_removed_is_erased_by_its_id() {
     let site = with_plain_people();
     site.back_up();

@@ -1,13 +1,15 @@
 //! Personal values that a commit has moved from one element to another, as a merge of nodes or the redirection of a relationship
 //! does. Each element seals the value with a key of its own, so both have to be erased.
 //!
+//! A merge that keeps only one of two values is known by the relationships that it has moved.
+//!
 //! The other element is only named, and never erased unasked, because two people may have the same value.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 use retrograph_engine::QueryError;
-use retrograph_graph::ids::{ElementId, KeyId, Version};
+use retrograph_graph::ids::{ElementId, KeyId, NodeId, RelationshipId, Version};
 use retrograph_graph::{Graph, GraphError, GraphRead, RuleKind};
 
 use super::reach::Check;
@@ -71,6 +73,54 @@ pub(super) fn partners(
         }
     }
     Ok(partners)
+}
+
+/// The nodes that were merged into one of some `nodes`, whatever became of their values: a commit deleted such a node, and replaced
+/// a relationship of it by one of `relationships`, which are those that the nodes have ever had.
+pub(super) fn merged(
+    graph: &Arc<Graph>,
+    nodes: &BTreeSet<NodeId>,
+    relationships: impl IntoIterator<Item = RelationshipId>,
+    check: Check<'_>,
+) -> Result<BTreeSet<ElementId>, QueryError> {
+    let (latest, mut created) = (graph.read_latest(), BTreeMap::<Version, HashSet<_>>::new());
+    for id in relationships {
+        let birth = latest.next_change(id.into(), graph.horizon())?;
+        if let Some((version, (type_id, start, end))) = birth.zip(latest.ends_ever(id)?) {
+            let gained = created.entry(version).or_default();
+            gained.extend(nodes.contains(&start).then_some((type_id, true, end)));
+            gained.extend(nodes.contains(&end).then_some((type_id, false, start)));
+        }
+    }
+    let mut found = BTreeSet::new();
+    for (version, gained) in created {
+        let (before, after) = (
+            graph.read_at(Version(version.0 - 1))?,
+            graph.read_at(version)?,
+        );
+        for element in graph
+            .commit_record(version)?
+            .map(|commit| commit.touched)
+            .unwrap_or_default()
+        {
+            check()?;
+            let ElementId::Relationship(id) = element else {
+                continue;
+            };
+            let Some((type_id, start, end)) = before.ends(id)? else {
+                continue;
+            };
+            for (node, is_start, other) in [(start, true, end), (end, false, start)] {
+                if gained.contains(&(type_id, is_start, other))
+                    && !nodes.contains(&node)
+                    && !after.node_exists(node)?
+                {
+                    found.insert(node.into());
+                }
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// The values that an element has gained between two versions, and those that it had if it was deleted.

@@ -35,8 +35,8 @@ pub(crate) fn procedures() -> Vec<Declared> {
             needs: Needs::duty(Duty::Erase),
             description: "Erases properties of the elements that the query `subject` finds, in every version, fork and backup: the \
                           personal ones, and those of the option `properties`, where ['*'] is all. The other options are the query's \
-                          `parameters`, the ids of further `elements`, `include` for 'relationships', 'twins' and 'matches', the \
-                          properties by which imports `suppress` the subject, a `reason`, `atMost` so many elements, `texts` to \
+                          `parameters`, the ids of further `elements`, `include` for 'relationships', 'twins', 'merged' and 'matches', \
+                          the properties by which imports `suppress` the subject, a `reason`, `atMost` so many elements, `texts` to \
                           erase all sealed query texts of the graph too, and `dryRun`.",
             parameters: vec![
                 ("graph", Type::String),

@@ -19,8 +19,8 @@ const STAYS: [&str; 6] = [
     "the names of the erased properties and when each changed; for a sealed value, also whether it returned to an earlier one, and its length to within 16 bytes",
     "commit headers with the checksums of imported files and of release scripts, the provenance that writers gave, and who ran each query that has a receipt",
     "values that were copied to other properties or to elements that are not listed here, and the definitions of views, policies, indexes and the copilot's questions",
-    "later queries that quote a value again, and the keyed hashes by which imports recognise the subject",
-    "copies outside the database, such as results, exports, openings that clients keep, log files, snapshots of volumes, disks of former members, cold files of dropped graphs, and copies of backups or of the keyring; and the SHA-256 of each export that ran as a job",
+    "later queries that quote a value again, reads whose text computes a value and whose answer does not depend on it, and the keyed hashes by which imports recognise the subject",
+    "copies outside the database, such as results, exports, openings that clients keep, log files, snapshots of volumes, disks of former members, cold files that releases before format 11 left behind, and copies of backups or of the keyring; and the SHA-256 of each export that ran as a job",
 ];
 
 /// What an erasure leaves that only destroys keys.

@@ -11,15 +11,22 @@ use retrograph_graph::redaction::Subject;
 use retrograph_graph::value::Value;
 use retrograph_server::{Database, Field};
 
+use super::moved;
 use super::reach::Check;
 use crate::elements::EachRow;
-use crate::procedure::list_of;
+use crate::procedure::{failed, list_of};
 
 /// A value that more other elements have, such as the name of a city, identifies nobody.
 const HOLDERS_MAX: usize = 10;
 
 /// After so many elements, a search asks whether to go on.
 const CHECK_ELEMENTS: usize = 4_096;
+
+/// The two kinds of elements that have a subject's value, each with the verb of a sentence about one.
+const KINDS: [(&str, &str); 2] = [
+    ("twins", "was deleted or merged, and had"),
+    ("matches", "has or had"),
+];
 
 /// Elements, each with some names of its properties.
 pub(super) type Found = BTreeMap<ElementId, BTreeSet<Arc<str>>>;
@@ -109,12 +116,53 @@ impl<'s> Search<'s> {
         Ok(found)
     }
 
-    /// Visits all values that elements have or had, except those that the subjects lose. Only an element that was changed needs a look at its history.
-    fn each_value(&self, mut each: impl FnMut(ElementId, KeyId, &Value)) -> Result<(), QueryError> {
-        let latest = self.graph.read_latest();
+    /// The nodes that were merged into a subject, each with those of its properties that the subjects lose.
+    pub fn merged(&self) -> Result<Found, QueryError> {
+        let nodes = BTreeSet::from_iter(self.own.keys().filter_map(|element| match element {
+            ElementId::Node(id) => Some(*id),
+            ElementId::Relationship(_) => None,
+        }));
+        let mut relationships = BTreeSet::new();
+        let mut sink = EachRow(|element, _: &[Value]| {
+            if let ElementId::Relationship(id) = element {
+                relationships.insert(id);
+            }
+        });
+        let parameters = Parameters::from([(
+            "ids".to_owned(),
+            list_of(self.own.keys().copied().map(element_id)),
+        )]);
+        let text =
+            "FOR SYSTEM_TIME ALL MATCH (n)-[r]-() WHERE elementId(n) IN $ids RETURN elementId(r)";
+        self.database.engine().run(
+            self.graph,
+            text,
+            &parameters,
+            &RunOptions::default(),
+            &mut sink,
+        )?;
+        let (catalog, mut found) = (self.graph.read_latest().catalog(), Found::new());
+        for node in moved::merged(self.graph, &nodes, relationships, self.check)? {
+            let keys = self.graph.values_of(node)?.into_iter().map(|(key, _)| key);
+            let lost = keys.filter(|key| self.own.values().any(|lost| lost.contains(key)));
+            found.insert(node, lost.filter_map(|key| catalog.key_name(key)).collect());
+        }
+        found.retain(|_, names| !names.is_empty());
+        Ok(found)
+    }
+
+    /// Visits all values of the elements that a graph has changed after a version, except those that the subjects lose. Only an element
+    /// that was changed twice needs a look at its history.
+    fn each_value(
+        &self,
+        graph: &Arc<Graph>,
+        after: Version,
+        mut each: impl FnMut(ElementId, KeyId, &Value),
+    ) -> Result<(), QueryError> {
+        let latest = graph.read_latest();
         let ends = [latest.node_ids_end(), latest.relationship_ids_end()];
         let mut changes = ends.map(|end| vec![0_u8; end as usize]);
-        for commit in latest.commit_cursors(Version(1)..=latest.version()) {
+        for commit in latest.commit_cursors(after.next()..=latest.version()) {
             (self.check)()?;
             let (_, mut touched) = commit?;
             while let Some(element) = touched.take()? {
@@ -140,7 +188,7 @@ impl<'s> Search<'s> {
                 ElementId::Node(id) => latest.node(id)?.map(|it| it.properties()),
                 ElementId::Relationship(id) => latest.relationship(id)?.map(|it| it.properties()),
             };
-            for (key, value) in values.unwrap_or_else(|| self.graph.values_of(element))? {
+            for (key, value) in values.unwrap_or_else(|| graph.values_of(element))? {
                 if self
                     .own
                     .get(&element)
@@ -155,10 +203,35 @@ impl<'s> Search<'s> {
 
     /// The elements that have or had one of the values, with the properties in question: those that are deleted, and the others.
     pub fn twins_and_matches(&self) -> Result<[Found; 2], QueryError> {
-        let (latest, mut holders) = (self.graph.read_latest(), BTreeMap::<Arc<str>, Found>::new());
+        self.holders(self.graph, Version(0))
+    }
+
+    /// The same for what the forks and restored copies of the graph have written since they parted from it. Returns the kind of
+    /// each finding with a sentence. Such an element needs an erasure in its own graph.
+    pub fn in_copies(&self, group: u64) -> Result<Vec<(&'static str, Arc<str>)>, QueryError> {
+        let mut all = Vec::new();
+        for relative in self.database.relatives(group).map_err(failed)? {
+            let Some(copy) = self.database.local_graph(relative.group).map_err(failed)? else {
+                continue;
+            };
+            for ((kind, verb), found) in
+                KINDS.into_iter().zip(self.holders(&copy, relative.common)?)
+            {
+                for (element, names) in found {
+                    let (id, names) = (element_id(element), Vec::from_iter(names).join(", "));
+                    let graph = &relative.name;
+                    all.push((kind, format!("{kind}: {id} of graph `{graph}` {verb} a value of the subject in {names}; erase it there").into()));
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    fn holders(&self, graph: &Arc<Graph>, after: Version) -> Result<[Found; 2], QueryError> {
+        let (latest, mut holders) = (graph.read_latest(), BTreeMap::<Arc<str>, Found>::new());
         let catalog = latest.catalog();
         if !self.values.is_empty() {
-            self.each_value(|element, key, value| {
+            self.each_value(graph, after, |element, key, value| {
                 for text in texts_in(value).filter(|text| self.values.contains(*text)) {
                     let found = holders.entry(Arc::clone(text)).or_default();
                     if found.len() <= HOLDERS_MAX {
@@ -175,7 +248,7 @@ impl<'s> Search<'s> {
             .into_values()
             .filter(|found| found.len() <= HOLDERS_MAX);
         for (element, names) in rare.flatten() {
-            let exists = super::moved::exists(&latest, element)?;
+            let exists = moved::exists(&latest, element)?;
             both[usize::from(exists)]
                 .entry(element)
                 .or_default()
@@ -199,11 +272,12 @@ impl<'s> Search<'s> {
                 )
             }));
         }
-        let kinds = [
-            ("twins", "was deleted or merged, and had"),
-            ("matches", "has or had"),
-        ];
-        for ((kind, verb), found) in kinds.into_iter().zip(self.twins_and_matches()?) {
+        for (node, names) in self.merged()? {
+            if !erased.contains_key(&node) {
+                all.push(format!("merged: {} has left a relationship to the subject, as a duplicate or a predecessor does, and had {}", element_id(node), listed(names)));
+            }
+        }
+        for ((kind, verb), found) in KINDS.into_iter().zip(self.twins_and_matches()?) {
             for (element, mut names) in found {
                 if let Some(lost) = erased.get(&element) {
                     names.retain(|name| lost.as_ref().is_some_and(|lost| !lost.contains(name)));

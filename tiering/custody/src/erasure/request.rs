@@ -44,7 +44,7 @@ const OPTIONS: [&str; 9] = [
 /// The name that stands for all properties.
 const ALL: &str = "*";
 
-const INCLUDABLE: [&str; 3] = ["relationships", "twins", "matches"];
+const INCLUDABLE: [&str; 4] = ["relationships", "twins", "merged", "matches"];
 
 /// The options of a call.
 struct Options(Map);
@@ -154,6 +154,14 @@ fn choose<'s>(
         true => search.twins_and_matches()?,
         false => Default::default(),
     };
+    if includes("merged") {
+        chosen.extend(
+            search
+                .merged()?
+                .into_keys()
+                .map(|node| (node, named.clone())),
+        );
+    }
     // A twin is the subject under another id, and may have a twin of its own.
     let mut more = BTreeSet::from_iter(twins.keys().copied());
     while includes("twins") && chosen.len() <= limit {
@@ -275,8 +283,23 @@ pub(super) fn request(call: &Call<'_, '_>) -> Result<Rows, QueryError> {
     let mut erasure = requested(call, (&info, &graph), order, &options)?;
     let ordered = erasure.orders()?.into_iter().next();
     let subjects = ordered.map_or(chosen, |order| order.subjects);
+    // What was to be included, and lies in a copy of the graph, keeps the erasure from being whole.
+    let (included, (mut unreached, mut elsewhere)) = (
+        options.texts("include")?.unwrap_or_default(),
+        (Vec::new(), Vec::new()),
+    );
+    for (kind, sentence) in search.in_copies(info.group)? {
+        match included.iter().any(|it| **it == *kind) {
+            true => unreached.push(sentence),
+            false => elsewhere.push(sentence),
+        }
+    }
+    erasure.unreached.get_or_insert_default().extend(unreached);
     let related = || {
-        let found = search.describe(&subjects)?.into_iter();
+        let found = search
+            .describe(&subjects)?
+            .into_iter()
+            .chain(elsewhere.clone());
         Ok::<_, QueryError>(Vec::from_iter(
             found.chain(unrecognised.clone().map(Arc::from)),
         ))

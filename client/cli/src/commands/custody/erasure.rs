@@ -35,7 +35,7 @@ pub struct EraseArguments {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', num_args = 0..=1, default_missing_value = "*")]
     pub properties: Vec<String>,
     /// Also erase the related elements that a dry run lists
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = ["relationships", "twins", "matches"])]
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = ["relationships", "twins", "merged", "matches"])]
     pub include: Vec<String>,
     /// The properties by which imports recognise and skip the subject [default: its unique properties that stay, or `id`]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
