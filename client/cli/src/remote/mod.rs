@@ -39,9 +39,9 @@ pub struct Connection {
 
 impl Connection {
     /// Whether a graph has personal properties, as far as the user may know its constraints.
-    pub fn has_personal_properties(&self, graph: &Graph) -> bool {
-        let constraints = self.wait(graph.constraints(retrograph_client::Moment::Latest));
-        constraints.is_ok_and(|all| all.iter().any(|it| it.kind.ends_with("_PERSONAL")))
+    pub fn has_personal_properties(&self, graph: &Graph) -> Result<bool, Stopped> {
+        let constraints = self.wait(graph.constraints(retrograph_client::Moment::Latest))?;
+        Ok(constraints.iter().any(|it| it.kind.ends_with("_PERSONAL")))
     }
 
     /// Connects and logs in.
@@ -472,7 +472,10 @@ impl Conversation for Remote {
         names.graphs = graphs.into_iter().map(|graph| graph.name).collect();
         if let Some(graph) = &self.graph {
             let latest = retrograph_client::Moment::Latest;
-            names.has_personal = self.connection.has_personal_properties(graph);
+            names.has_personal = self
+                .connection
+                .has_personal_properties(graph)
+                .unwrap_or(true);
             names.labels = self
                 .connection
                 .wait(graph.labels(latest))

@@ -238,7 +238,7 @@ fn from_server(server: &Server, arguments: &ExportArguments) -> Result<(), Failu
     }
     let connection = Connection::open(server)?;
     let graph = connection.client().graph(&arguments.graph);
-    check_unsealing(arguments, connection.has_personal_properties(&graph))?;
+    check_unsealing(arguments, connection.has_personal_properties(&graph)?)?;
     let moment = match arguments.moment.moment() {
         Moment::Now => connection.wait(graph.latest_version())?.version.into(),
         moment => remote::instant(moment),
