@@ -21,6 +21,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use retrograph_graph::IsOver;
@@ -40,6 +41,9 @@ use crate::types::{GroupId, LogEntry, LogIndex, MemberId, Payload, Term, Vote};
 
 /// How much of the log is read at a time while it is applied again.
 const REPLAY_BYTES: usize = 4 << 20;
+
+/// How long a pause waits for the writes that are under way.
+const PAUSE_PATIENCE: Duration = Duration::from_secs(5);
 
 /// The bounds of a driver.
 #[derive(Debug, Clone)]
@@ -331,6 +335,11 @@ impl<M: StateMachine> SingleMember<M> {
     fn drain(&self) {
         self.log.shared().drain();
         self.backlog.drain();
+    }
+
+    /// Has whoever wants to write wait until the answer is dropped. What is under way is done then, unless it takes long.
+    pub fn pause(&self) -> Room {
+        self.applier.queue.take_all(PAUSE_PATIENCE)
     }
 
     /// Keeps room in the queue for proposals of so many bytes; waits for it until it is over.

@@ -77,6 +77,17 @@ impl Queue {
         Ok(Box::new(Reservation { queue, bytes }))
     }
 
+    /// Takes all room, so that whoever wants some waits until the answer is dropped. Returns when those who had room are done,
+    /// or after `patience`.
+    pub(crate) fn take_all(self: &Arc<Self>, patience: Duration) -> Room {
+        let (queue, bytes) = (Arc::clone(self), self.bytes_max + 1);
+        let mut queued_bytes = self.bytes.lock();
+        *queued_bytes += bytes;
+        self.has_room
+            .wait_while_for(&mut queued_bytes, |queued| *queued > bytes, patience);
+        Box::new(Reservation { queue, bytes })
+    }
+
     /// Has those who wait look again whether anything is taken.
     pub(crate) fn wake_all(&self) {
         self.has_room.notify_all();

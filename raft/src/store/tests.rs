@@ -363,3 +363,37 @@ fn a_closed_time_that_an_older_program_saved_is_known() {
     let closed = store.read_closed(GROUP).expect("read");
     assert_eq!(closed, Some(1_700_000_000_000_000));
 }
+
+#[test]
+fn a_stopped_member_keeps_only_the_entries_that_a_majority_must_have() {
+    let (own, other) = (MemberId(1), MemberId(2));
+    // The voters, the leader and the term of the vote, and how many of five entries are left if three are known to be committed.
+    for (voters, leader, term, left) in [
+        (1, own, 1, 5),
+        (3, other, 1, 5),
+        (3, own, 1, 3),
+        (3, other, 2, 3),
+        (5, other, 1, 3),
+    ] {
+        let store = LogStore::in_memory(&MemoryDisk::new(), LogOptions::default()).expect("opened");
+        let members = Members::voting((1..=voters).map(|id| (MemberId(id), String::new())));
+        store
+            .shared
+            .submit_and_wait(GROUP, Change::Members(LogPosition::default(), members))
+            .expect("saved");
+        append_and_wait(&store, (1..=5).map(entry).collect()).expect("appended");
+        store.save_committed(GROUP, LogIndex(3)).expect("saved");
+        let vote = Vote {
+            term: Term(term),
+            voted_for: Some(leader),
+            is_committed: true,
+        };
+        store.save_vote(GROUP, vote).expect("saved");
+        let dropped = crate::drop_uncommitted(&store, GROUP, own, LogIndex(2)).expect("dropped");
+        assert_eq!(
+            (all(&store).expect("read").len() as u64, dropped),
+            (left, 5 - left),
+            "{voters} voters, {vote:?}"
+        );
+    }
+}

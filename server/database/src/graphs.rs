@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use retrograph_errors::chain;
+use retrograph_graph::replicate::Room;
 use retrograph_graph::{CommitInfo, Graph};
-use retrograph_raft::Pause;
 use retrograph_raft::{GroupId, LogError};
 
 use crate::data_dir::DataDirError;
@@ -149,7 +149,7 @@ impl Database {
     }
 
     /// Waits until the archive has the last commit of a graph that is to be dropped. The log goes with the graph, and whoever
-    /// drops one by mistake wants the last commits back, too. In a cluster, writers wait for as long as the answer is held.
+    /// drops one by mistake wants the last commits back, too. Writers wait for as long as the answer is held.
     ///
     /// `current` is this member's copy if that is usable and has a majority. A broken graph is dropped without waiting, because
     /// dropping and restoring it is its repair.
@@ -157,7 +157,7 @@ impl Database {
         &self,
         info: &GraphInfo,
         current: Option<&Arc<Graph>>,
-    ) -> Result<Option<Pause>, DatabaseError> {
+    ) -> Result<Option<Room>, DatabaseError> {
         let Some(repositories) = self.repositories().filter(|it| it.has_archive()) else {
             return Ok(None);
         };
@@ -182,7 +182,7 @@ impl Database {
         self.recall(graph)?;
         // Most of the log is uploaded while writers go on.
         wait()?;
-        let pause = self.pause(&group);
+        let pause = group.replication().pause();
         for _ in 0..ARCHIVE_ROUNDS_MAX {
             let latest = graph.latest();
             wait()?;

@@ -6,6 +6,7 @@ use std::sync::mpsc::sync_channel;
 
 use parking_lot::Mutex;
 use retrograph_graph::Graph;
+use retrograph_graph::replicate::Room;
 use retrograph_raft::{
     DriverOptions, GroupId, GroupLog, LogIndex, LogStore, MemberId, PurgeError, ReplicatedGroup,
     SingleMember, StopCause,
@@ -98,6 +99,16 @@ impl Replication {
         match self {
             Self::Alone { .. } => None,
             Self::Shared(shared) => Some(shared),
+        }
+    }
+
+    /// Has writers wait for as long as the answer is held.
+    pub(crate) fn pause(&self) -> Option<Room> {
+        match self {
+            Self::Alone { driver, .. } => Some(driver.pause()),
+            Self::Shared(shared) => Some(Box::new(
+                shared.ask(|group| async move { group.pause().await })?,
+            )),
         }
     }
 

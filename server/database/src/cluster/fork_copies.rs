@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use retrograph_graph::encoding::varint::Reader;
 use retrograph_graph::kv::{Family, RocksOptions, StoreError, WriteBatch};
 use retrograph_graph::rows::meta::{IDENTITY_KEY, Identity};
-use retrograph_raft::{GroupId, LogIndex, LogPosition, Pause, Term};
+use retrograph_raft::{GroupId, LogIndex, LogPosition, Term};
 use serde::{Deserialize, Serialize};
 
 use super::PAUSE;
@@ -115,12 +115,6 @@ impl Database {
             self.unfinished.lock().remove(&to);
         }
         copied
-    }
-
-    /// Lets nobody write to a graph that has other members, as long as the answer is held.
-    pub(crate) fn pause(&self, group: &Group) -> Option<Pause> {
-        let shared = group.replication().among_members()?;
-        shared.ask(|group| async move { group.pause().await })
     }
 
     /// Says who the copy of a graph is that nobody has open.

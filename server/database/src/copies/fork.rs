@@ -339,7 +339,10 @@ impl Database {
             })?;
         }
         {
-            let _pause = source.pause(&group);
+            let _pause = group
+                .replication()
+                .among_members()
+                .and_then(|_| group.replication().pause());
             let (last, _) = source.copy_group(from, &group, &groups, self.log(), to)?;
             if let (true, Some(identity)) = (is_own, &identity) {
                 self.others.tell(&CopyOrder::Make {
