@@ -6,7 +6,6 @@ use std::sync::{Arc, Weak};
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_raft::MemberId;
 
@@ -278,7 +277,7 @@ fn graphs(cluster: &Arc<Cluster>) -> Procedure {
             let cluster = found(&cluster)?;
             let states = cluster.members().map_err(RuntimeError::argument)?;
             let holders = cluster.database().holders();
-            let holders = holders.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            let holders = holders.map_err(retrograph_server::failed)?;
             let stranded = cluster.stranded_graphs();
             for (graph, holders) in holders {
                 let copies = states

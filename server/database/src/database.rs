@@ -1,6 +1,7 @@
 //! The database: the open groups of a data directory, and the engine that runs queries on them.
 
 mod error;
+mod failure;
 
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -22,6 +23,7 @@ use retrograph_runtime::{Task, Tasks};
 
 pub(crate) use self::error::listed;
 pub use self::error::{DatabaseError, GroupError};
+pub use self::failure::{Passing, failed, failed_saying};
 use crate::backup::log_hold::{Archiving, LogHold};
 use crate::backup::marker::BackupNote;
 use crate::backup::repositories::Repositories;

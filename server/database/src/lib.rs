@@ -76,7 +76,9 @@ pub use cold::{
 };
 pub use copies::{Fate, ForkError, Inherited, Policies, SettingKind, Settings};
 pub use data_dir::{CHECKPOINTS_FOLDER, DataDirError, REPOSITORIES_FILE, RESTORING_FOLDER};
-pub use database::{Database, DatabaseError, GroupError, OpenOptions};
+pub use database::{
+    Database, DatabaseError, GroupError, OpenOptions, Passing, failed, failed_saying,
+};
 pub use disk::Disk;
 pub use erasure::{Remainder, Traces};
 pub use group::FlushError;

@@ -9,7 +9,6 @@ use std::time::Duration;
 use retrograph_engine::functions::{CHANGE, CallContext, Procedure, compare, instant_utc};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::GraphError;
 use retrograph_graph::value::text::to_text;
@@ -109,7 +108,7 @@ if authorizer.is_some_and(|it| names.iter().any(|name| it.is_restricted_on(name)
 context.read.note_any_subject();
 let found = open(&database)?.related([&names[0], &names[1]]);
             let ([one, other], common) =
-                found.map_err(|error| RuntimeError::argument(chain(&error)))?;
+                found.map_err(crate::failed)?;
             context.later = Some(compare(&one, &other, common, context)?);
             Ok(())
         }),
@@ -191,7 +190,7 @@ fn retention_cuts(database: &Arc<Database>) -> Procedure {
             if authorizer.is_some_and(|it| it.is_restricted_on(&text(arguments, 0))) {
                 return Err(GraphError::Restricted("a count of what retention would cut off").into());
             }
-            let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
+            let failed = crate::failed;
             let (database, name) = (open(&database)?, text(arguments, 0));
             let request = request_of(arguments).map_err(failed)?;
             let periods = database.periods_after(&name, &request).map_err(failed)?;
@@ -249,7 +248,7 @@ fn retention(database: &Arc<Database>) -> Procedure {
         needs: Needs::INSPECT,
 body: Arc::new(move |_, _, sink| {
             let database = open(&database)?;
-            let failed = |error: DatabaseError| RuntimeError::argument(chain(&error));
+            let failed = crate::failed;
             let held = database.retentions().map_err(failed)?;
             let hot = retention::all(database.system_graph()).map_err(|error| failed(error.into()))?;
             let mut rows = database.graphs().map_err(failed)?.into_iter().map(|info| {

@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use retrograph_engine::Needs;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::CommitInfo;
 use retrograph_graph::rows::meta::POLICY_FORMAT;
 use retrograph_graph::value::Value;
@@ -354,7 +353,7 @@ pub(crate) fn register(database: &Arc<Database>) {
         results: vec![("graph".to_owned(), Type::String), ("regions".to_owned(), regions())],
         needs: Needs::INSPECT,
         body: Arc::new(move |_, _, sink| {
-            let (database, failed) = (open(&weak)?, |error: DatabaseError| RuntimeError::argument(chain(&error)));
+            let (database, failed) = (open(&weak)?, crate::failed);
             for info in database.graphs().map_err(failed)? {
                 let regions = database.residency_of(GroupId(info.group)).map_err(failed)?;
                 sink(vec![Value::String(info.name), Value::List(regions.into_iter().map(Value::String).collect())])?;

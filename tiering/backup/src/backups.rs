@@ -434,9 +434,16 @@ impl Backups {
                     || self.database.is_elsewhere_with_majority(&info.name))
         };
         // A new graph may have no backup yet.
-        match listed.filter(is_usable).map(|info| self.archive_all_of(&info, true)) {
+        match listed
+            .filter(is_usable)
+            .map(|info| self.archive_all_of(&info, true))
+        {
             Some(Err(cause)) if request.as_of.is_none() && request.backup.is_none() => {
-                Err(format!("the archive lacks the last commits of graph `{}`: {cause}; name a moment or a backup", request.graph).into())
+                let message = format!(
+                    "the archive lacks the last commits of graph `{}`: {cause}; name a moment or a backup",
+                    request.graph
+                );
+                Err(retrograph_server::Passing(message.into()).into())
             }
             _ => Ok(()),
         }
@@ -449,13 +456,15 @@ impl Repositories for Backups {
         request: &BackupRequest,
         cancel: &CancelToken,
     ) -> Result<Vec<(Arc<str>, Version)>, RepositoryError> {
-        let backup = self.run_backup(
-            &request.url,
-            self.chosen(request)?.as_ref(),
-            request.is_partial,
-            request.actor.as_deref(),
-            cancel,
-        )?;
+        let backup = self
+            .run_backup(
+                &request.url,
+                self.chosen(request)?.as_ref(),
+                request.is_partial,
+                request.actor.as_deref(),
+                cancel,
+            )
+            .map_err(BackupError::reported)?;
         let mut graphs = backup.snapshots;
         graphs.retain(|snapshot| snapshot.group != SYSTEM_GROUP);
         graphs.sort_unstable_by(|one, other| one.name.cmp(&other.name));
@@ -481,7 +490,7 @@ impl Repositories for Backups {
             cancel: cancel.clone(),
             ..JobStart::default()
         };
-        Ok(self.run(&self.restoring, &request.url, start, |job| {
+        self.run(&self.restoring, &request.url, start, |job| {
             let access = &self.options.access;
             let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
             let repository = Repository::open(&request.url, &access.credentials()?, key)?;
@@ -495,7 +504,8 @@ impl Repositories for Backups {
                     name::shown(restored.through.0)
                 ),
             ))
-        })?)
+        })
+        .map_err(BackupError::reported)
     }
 
     fn record_erasures(&self) -> Result<(), RepositoryError> {

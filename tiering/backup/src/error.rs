@@ -174,6 +174,18 @@ pub enum BackupError {
 }
 
 impl BackupError {
+    /// The same in a form from which the server can tell whether the cause may pass.
+    pub(crate) fn reported(self) -> retrograph_server::RepositoryError {
+        match self {
+            Self::Store(ObjectError::Request { .. }) => {
+                retrograph_server::Passing(self.into()).into()
+            }
+            Self::Database(error) => error.into(),
+            Self::Registry(error) => DatabaseError::from(error).into(),
+            error => error.into(),
+        }
+    }
+
     pub(crate) fn file(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File {
             action,

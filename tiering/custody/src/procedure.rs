@@ -5,7 +5,6 @@ use std::sync::Arc;
 use retrograph_engine::functions::CallContext;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Duty, Needs, QueryError, Refusal, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_extension::{Registry, Signature, UnderPolicy};
 use retrograph_graph::CommitInfo;
 use retrograph_graph::clock::{Clock, MachineClock};
@@ -14,6 +13,7 @@ use retrograph_graph::value::{Map, Value};
 use retrograph_identity::DEFAULT_TENANT;
 use retrograph_identity::{Arguments, Rows};
 use retrograph_server::Record;
+pub(crate) use retrograph_server::failed;
 use retrograph_server::{Database, GraphInfo};
 
 use crate::Custody;
@@ -160,10 +160,6 @@ impl Declared {
 
 pub(crate) fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
-}
-
-pub(crate) fn failed(error: impl std::error::Error) -> QueryError {
-    refused(chain(&error))
 }
 
 /// A number as `system` stores it, which keeps all 64 bits.

@@ -29,9 +29,9 @@ mod words;
 use std::sync::Arc;
 
 use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_extension::Fate;
 use retrograph_extension::{Extension, Registry};
+use retrograph_server::failed;
 
 pub use statistics::Statistics;
 
@@ -72,8 +72,4 @@ impl Copilot {
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
-}
-
-fn failed(error: impl std::error::Error) -> QueryError {
-    refused(chain(&error))
 }

@@ -49,7 +49,7 @@ fn on_repository<T>(
     if let Some(repositories) = database.repositories() {
         (context.wait)(&mut || outcome = work(&*repositories, &cancel))?;
     }
-    outcome.map_err(|error| refused(chain(&*error)))
+    outcome.map_err(|error| crate::failed_saying(chain(&*error), &*error))
 }
 
 fn create(database: &Arc<Database>) -> Procedure {

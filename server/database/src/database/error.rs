@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use retrograph_engine::QueryError;
 use retrograph_engine::functions::instant_utc;
-use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::{ErrorCode, chain};
+use retrograph_errors::ErrorCode;
 use retrograph_graph::GraphError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::kv::StoreError;
@@ -466,14 +466,6 @@ impl DatabaseError {
             Self::Cold(ColdTierError::Unreachable(_)) => ErrorCode::Unavailable,
             _ => ErrorCode::ArgumentError,
         }
-    }
-}
-
-impl From<DatabaseError> for QueryError {
-    fn from(error: DatabaseError) -> Self {
-        RuntimeError::argument(chain(&error))
-            .with_code(error.code())
-            .into()
     }
 }
 

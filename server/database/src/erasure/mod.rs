@@ -15,8 +15,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::chain;
+use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::redaction::Order;
 use retrograph_graph::{CommitInfo, Graph};
@@ -25,6 +24,7 @@ use serde::{Deserialize, Serialize};
 pub use self::traces::Traces;
 use crate::data_dir::{DataDirError, write_durably};
 use crate::database::Database;
+use crate::failed;
 use crate::typed_records::damaged_record;
 
 /// The file with the orders that a restore has taken over from a repository, one a line in hexadecimal.
@@ -54,10 +54,6 @@ impl Remainder {
         let until = end.map(|end| end.0);
         Self { until, ..self }
     }
-}
-
-fn failed(error: impl std::error::Error) -> QueryError {
-    RuntimeError::argument(chain(&error)).into()
 }
 
 pub(crate) fn write_orders(directory: &Path, orders: &[Order]) -> Result<(), DataDirError> {

@@ -7,8 +7,7 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
 use retrograph_engine::plan::Access;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError, Refusal, RequiredPrivileges, RuntimeError};
-use retrograph_errors::chain;
+use retrograph_engine::{Needs, QueryError, Refusal, RequiredPrivileges};
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, GraphError};
@@ -186,7 +185,7 @@ pub(super) fn procedure(database: &Arc<Database>) -> Procedure {
             let mut jobs = query.of_graph()?;
             jobs.extend(query.of_server()?);
             let users = registry::users(database.system_graph());
-            let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            let users = users.map_err(crate::failed)?;
             jobs.into_iter().try_for_each(|job| sink(job.row(&users)))
         }),
     )
@@ -332,10 +331,7 @@ impl Query<'_, '_> {
     fn of_server(&self) -> Result<Vec<Listed>, QueryError> {
         let system = self.database.system_graph();
         let mut jobs = self.stated_in(system, |kind| !kinds::is_of_graph(kind))?;
-        let graphs = self
-            .database
-            .graphs()
-            .map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let graphs = self.database.graphs().map_err(crate::failed)?;
         jobs.sort_by_key(|job| Reverse(job.started));
         let (mut listed, mut past) = (Vec::new(), HashMap::<_, usize>::new());
         for job in jobs {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 
@@ -119,7 +118,7 @@ fn prove(
     for (version, leaf, entry) in steps {
         (context.check)(0)?;
         let proof = ledger.inclusion_proof(leaf, size);
-        let proof = proof.map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let proof = proof.map_err(crate::failed)?;
         let proof = proof
             .iter()
             .map(|hash| Value::Bytes(hash.as_bytes()[..].into()));

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure, instant_utc};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Authorizer, Effect, Needs, QueryError, Refusal, Right, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::value::Value;
 use retrograph_raft::GroupId;
@@ -110,7 +109,7 @@ fn list(database: &Arc<Database>) -> Procedure {
                 step.graph.is_none() && sees(database, context, step)
             })?;
             let users = registry::users(database.system.graph());
-            let users = users.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            let users = users.map_err(crate::failed)?;
             for job in jobs {
                 let (state, JobProgress { started, last }) = (job.state(graph.now()), job);
                 let user = users.get(&*last.actor).cloned();

@@ -6,7 +6,6 @@ use retrograph_engine::functions::{CallContext, Procedure};
 use retrograph_engine::output::element_of;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Effect, Needs, QueryError, Refusal, Right, RuntimeError};
-use retrograph_errors::chain;
 use retrograph_graph::value::Value;
 use retrograph_graph::{Graph, ProvenEffect};
 use retrograph_receipt::{Claim, EffectProof, Opening, PropertyProof, sd_jwt};
@@ -34,7 +33,7 @@ fn opening<'f>(
     procedure: &str,
 ) -> Result<&'f Opening, QueryError> {
     let opening = found.opening.for_replay();
-    let opening = opening.map_err(|error| RuntimeError::argument(chain(&error)))?;
+    let opening = opening.map_err(crate::failed)?;
     if !sees_all(context) && opening.principal != context.caller.actor {
         refuse_restricted_auditor(context)?;
         let reason = format!("`{procedure}` needs the action `audit` for answers to others");
@@ -67,7 +66,7 @@ fn prove_row(database: &Arc<Database>) -> Procedure {
             let proof =
                 database.prove_row_until(graph, &found.statement, opening, number, replayer);
             (context.check)(0)?;
-            let proof = proof.map_err(|error| RuntimeError::argument(chain(&error)))?;
+            let proof = proof.map_err(crate::failed)?;
             proof.map_or(Ok(()), |proof| {
                 sink(vec![Value::Bytes(proof.encode().into())])
             })
@@ -164,7 +163,8 @@ fn in_ledger(graph: &Graph, proven: ProvenEffect, size: u64) -> Result<EffectPro
     Ok(EffectProof {
         leaf: proven.leaf,
         header: proven.header,
-        ledger_path: path.map_err(|error| RuntimeError::argument(chain(&error)))?,
+        ledger_path: path
+            .map_err(|error| RuntimeError::argument(retrograph_errors::chain(&error)))?,
         index: proven.index,
         effect: proven.effect,
         path: proven.path,

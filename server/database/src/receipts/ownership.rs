@@ -3,8 +3,7 @@
 //! A fork has a copy of its parent's ledger, but its users are not to learn what was asked there. A restored graph is
 //! the same graph to its users, and keeps its receipts.
 
-use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::chain;
+use retrograph_engine::QueryError;
 use retrograph_graph::Graph;
 use retrograph_receipt::Statement;
 
@@ -37,9 +36,7 @@ impl Database {
     }
 
     pub(super) fn is_own(&self, graph: &Graph, statement: &Statement) -> Result<bool, QueryError> {
-        let since = self
-            .own_since(graph)
-            .map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let since = self.own_since(graph).map_err(crate::failed)?;
         Ok(statement.incarnation >= since)
     }
 }

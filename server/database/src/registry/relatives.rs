@@ -6,7 +6,7 @@ use std::sync::Arc;
 use retrograph_engine::{
     Caller, Collected, Duty, Output, Parameters, QueryError, Refusal, RunOptions, RuntimeError,
 };
-use retrograph_errors::{ErrorCode, chain};
+use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::Version;
 use retrograph_graph::value::Value;
 use retrograph_raft::GroupId;
@@ -126,7 +126,7 @@ impl Database {
                 .with_code(ErrorCode::GraphNotFound)
         };
         let relatives = self.relatives(list.find(name).ok_or_else(unknown)?.group);
-        let relatives = relatives.map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let relatives = relatives.map_err(crate::failed)?;
         // A graph on standby has only the grants that its release has left there.
         let mut others = list
             .in_service()

@@ -20,6 +20,7 @@ use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_extension::Fate;
 use retrograph_extension::{Extension, Registry};
 use retrograph_graph::value::Value;
+use retrograph_server::failed;
 
 pub use history::{History, Step};
 pub use live::read as live_rules;
@@ -39,10 +40,6 @@ impl Extension for Feature {
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
-}
-
-fn failed(error: impl std::error::Error) -> QueryError {
-    refused(retrograph_errors::chain(&error))
 }
 
 const fn int(number: u64) -> Value {

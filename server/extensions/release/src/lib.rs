@@ -28,6 +28,7 @@ mod turns;
 use retrograph_errors::chain;
 use retrograph_extension::{Extension, Registry, Schedule};
 use retrograph_extension::{Fate, SystemRecord as _};
+use retrograph_server::failed;
 use std::time::Duration;
 
 use retrograph_engine::{QueryError, RuntimeError};
@@ -57,10 +58,6 @@ impl Extension for Feature {
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
-}
-
-fn failed(error: impl std::error::Error) -> QueryError {
-    refused(chain(&error))
 }
 
 fn int(number: u64) -> Value {

@@ -101,10 +101,11 @@ impl Operator<'_, '_> {
             )),
             Err(error) => {
                 self.discard(&release, "remove after a failed rehearsal")?;
-                Err(refused(format!(
+                let message = format!(
                     "{}; the release is removed, and graph `{name}` is untouched",
                     chain(&error)
-                )))
+                );
+                Err(retrograph_server::failed_saying(message, &error))
             }
         }
     }

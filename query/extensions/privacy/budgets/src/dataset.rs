@@ -6,7 +6,6 @@ use retrograph_engine::Duty;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{AsOf, Collected, Needs, Output, Parameters, QueryError, RunOptions};
-use retrograph_errors::chain;
 use retrograph_graph::Graph;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::rows::meta::POLICY_FORMAT;
@@ -50,7 +49,7 @@ impl Dataset {
     pub(crate) fn of(database: &Database, name: &str) -> Result<Self, QueryError> {
         let graph = database
             .current_graph(name)
-            .map_err(|error| refused(chain(&error)))?;
+            .map_err(retrograph_server::failed)?;
         let origin = graph
             .incarnation_entries()
             .first()
@@ -172,7 +171,7 @@ fn declare(call: &Call<'_, '_>) -> Result<(), QueryError> {
     // With an earlier format, a restored `system` could not be told from the original.
     database
         .require_system_format(POLICY_FORMAT)
-        .map_err(|error| refused(chain(&error)))?;
+        .map_err(retrograph_server::failed)?;
     let text = "MERGE (d:PrivacyDataset {id: $dataset}) ON CREATE SET d.incarnation = $incarnation, d.spends = 0 \
                 SET d.graph = $graph, d.model = $model";
     let activity = format!("declare the privacy model of graph `{}`", dataset.name);

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
-use retrograph_errors::chain;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::rows::meta::GUARD_FORMAT;
 use retrograph_graph::value::{Map, Value};
@@ -90,9 +89,7 @@ fn make(partners: &Partners, call: &Call<'_, '_>) -> Result<(), QueryError> {
             .wrong(0, "a name of up to 63 letters, digits and `.`, `_`, `-`"));
     }
     let (directory, database) = (call.authenticator.directory(), call.directory.database());
-    let found = database
-        .graph(&graph)
-        .map_err(|error| refused(chain(&error)))?;
+    let found = database.graph(&graph).map_err(retrograph_server::failed)?;
     let group = database
         .group_number(&found)
         .filter(|_| !Arc::ptr_eq(&found, database.system_graph()));
@@ -157,7 +154,7 @@ fn make(partners: &Partners, call: &Call<'_, '_>) -> Result<(), QueryError> {
     let activity = format!("make the PSI offer `{name}` on graph `{graph}` to tenant `{partner}`");
     database
         .require_system_format(GUARD_FORMAT)
-        .map_err(|error| refused(chain(&error)))?;
+        .map_err(retrograph_server::failed)?;
     let save = |records: &Records<'_>| {
         let mut offer = offer.clone();
         // An offer that is made again keeps what its partner has used.

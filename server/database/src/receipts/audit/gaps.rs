@@ -3,8 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::chain;
+use retrograph_engine::QueryError;
 
 use super::graphs::{AuditedGraph, Keeping};
 use super::{AuditEntry, Gap, Period};
@@ -56,8 +55,7 @@ fn lost_by_copies(database: &Database, group: u64) -> Result<Vec<(Period, String
         }));
     }
     if database.is_unserved_backup() {
-        let note = BackupNote::read(database.path())
-            .map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let note = BackupNote::read(database.path()).map_err(crate::failed)?;
         let from = note
             .and_then(|note| Some(note.groups.get(&group)?.through))
             .unwrap_or(0);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use retrograph_engine::functions::{CallContext, Procedure, Rows};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Caller, Needs, QueryError, Refusal, RuntimeError};
-use retrograph_errors::{ErrorCode, chain};
+use retrograph_errors::ErrorCode;
 use retrograph_graph::GraphError;
 use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::value::{Map, Value};
@@ -291,7 +291,7 @@ impl Inventory {
         {
             return Err(GraphError::Restricted("auditing the receipts and jobs of others").into());
         }
-        let failed = |error| RuntimeError::argument(chain(&error));
+        let failed = |error| RuntimeError::argument(retrograph_errors::chain(&error));
         self.database.check_residency(&graph.name).map_err(failed)?;
         match self.database.current_graph(&graph.name) {
             Ok(ledger) => Source::of_ledger(&self.database, ledger, self.period).map(Some),
@@ -462,7 +462,7 @@ impl Inventory {
             "{INVENTORY_TITLE}\n{}\n",
             hex::encode(hash.finalize())
         ));
-        let mut note = note.map_err(|error| RuntimeError::argument(chain(&error)))?;
+        let mut note = note.map_err(crate::failed)?;
         let key = self.database.signing_key();
         key.and_then(|key| self.database.sign_note(&mut note, &key.key))
             .map_err(|error| error.of_query(None))?;

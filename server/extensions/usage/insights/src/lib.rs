@@ -17,6 +17,7 @@ use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_extension::{Extension, Registry};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
+use retrograph_server::failed;
 
 pub use causes::{Causes, Present};
 pub use trend::{Trend, days_until_spent};
@@ -45,10 +46,6 @@ impl Extension for Feature {
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
-}
-
-fn failed(error: impl std::error::Error) -> QueryError {
-    refused(retrograph_errors::chain(&error))
 }
 
 fn int(number: u64) -> Value {

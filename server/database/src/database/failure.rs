@@ -1,0 +1,121 @@
+//! How a procedure fails for an error of another type. Drivers repeat a statement only if its code says that the cause may pass,
+//! so the code must not get lost on the way.
+
+use std::error::Error;
+use std::io;
+
+use retrograph_engine::error_codes::of_graph;
+use retrograph_engine::{QueryError, RuntimeError};
+use retrograph_errors::{ErrorCode, chain};
+use retrograph_graph::kv::StoreError;
+use retrograph_graph::{CommitError, GraphError};
+
+use super::DatabaseError;
+
+/// An error whose cause may pass, although its type does not say so.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct Passing(pub Box<dyn Error + Send + Sync>);
+
+/// The code of one error, if its type has codes.
+fn own_code(error: &(dyn Error + 'static)) -> Option<ErrorCode> {
+    let is_full = |it: &io::Error| {
+        matches!(
+            it.kind(),
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+        )
+    };
+    let of_query = error
+        .downcast_ref()
+        .or_else(|| error.downcast_ref::<Box<QueryError>>().map(Box::as_ref));
+    if error.is::<Passing>()
+        || error.downcast_ref().is_some_and(is_full)
+        || matches!(error.downcast_ref(), Some(StoreError::NoSpace { .. }))
+    {
+        return Some(ErrorCode::Unavailable);
+    }
+    match (error.downcast_ref(), error.downcast_ref()) {
+        (Some(CommitError::OutcomeUnknown { .. }), _) => Some(ErrorCode::CommitOutcomeUnknown),
+        (
+            Some(CommitError::NotLeading | CommitError::Clock { .. } | CommitError::Refused { .. }),
+            _,
+        )
+        | (_, Some(GraphError::Store(StoreError::NoSpace { .. }))) => Some(ErrorCode::Unavailable),
+        (_, Some(error)) => Some(of_graph(error)),
+        _ => of_query
+            .map(QueryError::code)
+            .or_else(|| error.downcast_ref().map(DatabaseError::code)),
+    }
+}
+
+/// The first code among an error and its causes which says that the statement may succeed later, or may have succeeded. Without
+/// such a code, the caller is at fault.
+fn code_of(error: &(dyn Error + 'static)) -> ErrorCode {
+    let mut codes =
+        std::iter::successors(Some(error), |&error| error.source()).filter_map(own_code);
+    codes
+        .find(|code| code.is_transient() || *code == ErrorCode::CommitOutcomeUnknown)
+        .unwrap_or(ErrorCode::ArgumentError)
+}
+
+/// The error of a procedure that has failed for another error.
+pub fn failed(error: impl Error + 'static) -> QueryError {
+    failed_saying(chain(&error), &error)
+}
+
+/// The same with a message of its own.
+pub fn failed_saying(message: String, error: &(dyn Error + 'static)) -> QueryError {
+    RuntimeError::argument(message)
+        .with_code(code_of(error))
+        .into()
+}
+
+impl From<DatabaseError> for QueryError {
+    fn from(error: DatabaseError) -> Self {
+        match error.code() {
+            ErrorCode::ArgumentError => failed(error),
+            code => RuntimeError::argument(chain(&error)).with_code(code).into(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug, thiserror::Error)]
+    #[error("the step has failed")]
+    struct Step(#[source] Box<dyn Error + Send + Sync>);
+
+    #[test]
+    fn a_cause_that_may_pass_decides_the_code_at_any_depth() {
+        let cases: [(Box<dyn Error + Send + Sync>, _); 7] = [
+            (
+                io::Error::from(io::ErrorKind::StorageFull).into(),
+                ErrorCode::Unavailable,
+            ),
+            (
+                io::Error::from(io::ErrorKind::NotFound).into(),
+                ErrorCode::ArgumentError,
+            ),
+            (
+                Passing("the store is silent".into()).into(),
+                ErrorCode::Unavailable,
+            ),
+            (DatabaseError::NoLeader.into(), ErrorCode::Unavailable),
+            (
+                DatabaseError::RetentionOption.into(),
+                ErrorCode::ArgumentError,
+            ),
+            (CommitError::NotLeading.into(), ErrorCode::Unavailable),
+            (
+                QueryError::from(CommitError::NotLeading).into(),
+                ErrorCode::NotLeading,
+            ),
+        ];
+        for (cause, code) in cases {
+            let error = failed(Step(Step(cause).into()));
+            assert_eq!(error.code(), code, "{error}");
+        }
+    }
+}
