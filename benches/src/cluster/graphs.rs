@@ -18,6 +18,9 @@ const PASSWORD: &str = "a grant on each graph";
 /// Of so many calls the median is taken.
 const CALLS: usize = 501;
 
+/// So many clients write after the leader is killed, each to its share of the graphs.
+const WRITERS: usize = 20;
+
 /// Measures with so many graphs, and gives a table.
 ///
 /// # Errors
@@ -118,8 +121,17 @@ fn measure(
     let transfer = (members > 0)
         .then(|| transfer(&servers, &names))
         .transpose()?;
-    figures.push(("idle, % of a core", idle(&mut servers, members)?));
+    let failover = (members > 0)
+        .then(|| failover(&mut servers, &names))
+        .transpose()?;
+    figures.push(("idle, % of a core", idle(&servers, members)?));
     figures.extend(transfer.map(|time| ("handing on the lead of all, s", time)));
+    figures.extend(failover.map(|time| {
+        (
+            "from a kill of the leader until each has taken a write, s",
+            time,
+        )
+    }));
     Ok(figures)
 }
 
@@ -158,15 +170,45 @@ fn transfer(servers: &Servers, names: &[String]) -> anyhow::Result<f64> {
     }
 }
 
+/// Kills the second member, which leads all graphs by now. Returns the seconds until each graph has taken a write at the first.
+fn failover(servers: &mut Servers, names: &[String]) -> anyhow::Result<f64> {
+    let shares = names.chunks(names.len().div_ceil(WRITERS));
+    let writers = shares
+        .map(|names| Ok((servers.connect(0)?, names)))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    let killed = Instant::now();
+    servers.kill(1)?;
+    let write_each = |(mut client, names): (Client<TcpStream>, &[String])| {
+        for name in names {
+            while let Err(error) = ask(&mut client, name, Mode::Write, "CREATE (:Event)") {
+                ensure!(
+                    killed.elapsed() < Duration::from_secs(600),
+                    "`{name}` takes no write: {error}"
+                );
+                thread::sleep(Duration::from_millis(50));
+            }
+        }
+        Ok(())
+    };
+    thread::scope(|scope| {
+        let threads = Vec::from_iter(
+            writers
+                .into_iter()
+                .map(|writer| scope.spawn(move || write_each(writer))),
+        );
+        threads
+            .into_iter()
+            .try_for_each(|it| it.join().map_err(|_| anyhow!("a client has failed"))?)
+    })?;
+    Ok(killed.elapsed().as_secs_f64())
+}
+
 /// The share of a core that a server takes without clients; of a cluster the busier member, after the leader is lost.
-fn idle(servers: &mut Servers, members: usize) -> anyhow::Result<f64> {
+fn idle(servers: &Servers, members: usize) -> anyhow::Result<f64> {
     const TIME: Duration = Duration::from_secs(5);
     let running = match members {
         0 => vec![0],
-        _ => {
-            servers.kill(1)?;
-            vec![0, 2]
-        }
+        _ => vec![0, 2],
     };
     thread::sleep(3 * TIME);
     let ticks = || -> anyhow::Result<Vec<f64>> {

@@ -1,4 +1,5 @@
-//! How the writes of six graphs are spread over three members. Clients write at the leader of their graph, as drivers with routing do.
+//! What it gains to spread the leaders of six graphs over three members. Clients write at the leader of their graph, as drivers with
+//! routing do.
 
 use std::fmt::Write as _;
 use std::net::TcpStream;
@@ -30,12 +31,23 @@ struct Written {
     retries: u64,
 }
 
-/// Measures, and gives a table with a row for each period.
+/// Measures with one leader and with spread leaders, and gives a table with a row for each period.
 ///
 /// # Errors
 /// If a server does not start, or a write fails for good.
 pub fn spread_leaders(settings: &Settings) -> anyhow::Result<String> {
-    let servers = Servers::start(&settings.program()?, MEMBERS)?;
+    Ok(format!(
+        "| Spread | Until, s | Writes per second | Share of each leader, % | Busiest member, µs of processor per commit | Retries |\n\
+         | --- | ---: | ---: | --- | ---: | ---: |\n{}{}",
+        measure(settings, false)?,
+        measure(settings, true)?
+    ))
+}
+
+/// The rows for one value of `cluster.balance_leaders`.
+fn measure(settings: &Settings, is_spread: bool) -> anyhow::Result<String> {
+    let options = vec![format!("--cluster-balance-leaders={is_spread}")];
+    let servers = Servers::with_options(&settings.program()?, MEMBERS, options)?;
     let mut admin = servers.connect(0)?;
     for graph in &GRAPHS[1..] {
         ask(
@@ -45,7 +57,12 @@ pub fn spread_leaders(settings: &Settings) -> anyhow::Result<String> {
             &format!("CREATE DATABASE {graph}"),
         )?;
     }
-    let mut table = "| Until, s | Writes per second | Share of each leader, % | Retries |\n| ---: | ---: | --- | ---: |\n".to_owned();
+    let mut table = String::new();
+    let ticks = || {
+        (0..MEMBERS)
+            .map(|member| servers.ticks(member))
+            .collect::<anyhow::Result<Vec<_>>>()
+    };
     let connect = |_| {
         (0..MEMBERS)
             .map(|member| servers.connect(member))
@@ -56,7 +73,7 @@ pub fn spread_leaders(settings: &Settings) -> anyhow::Result<String> {
         .collect::<anyhow::Result<Vec<_>>>()?;
     for period in 1..=PERIODS {
         let end = Instant::now() + Duration::from_secs_f64(settings.seconds);
-        let mut all = Written::default();
+        let (mut all, before) = (Written::default(), ticks()?);
         thread::scope(|scope| {
             let writers = clients.iter_mut().zip(GRAPHS.iter().cycle());
             for writer in Vec::from_iter(
@@ -82,9 +99,14 @@ pub fn spread_leaders(settings: &Settings) -> anyhow::Result<String> {
             f64::from(period) * settings.seconds,
             total / settings.seconds,
         );
+        let used = ticks()?
+            .into_iter()
+            .zip(before)
+            .map(|(after, before)| after - before);
+        let busiest = used.fold(0.0, f64::max) * 1e4 / total;
         writeln!(
             table,
-            "| {until} | {rate:.0} | {shares} | {} |",
+            "| {is_spread} | {until} | {rate:.0} | {shares} | {busiest:.0} | {} |",
             all.retries
         )?;
     }

@@ -50,11 +50,17 @@ pub(super) fn await_listener(address: SocketAddr) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn serve(program: &Path, data: &Path, bolt: SocketAddr) -> anyhow::Result<Child> {
+fn serve(
+    program: &Path,
+    data: &Path,
+    bolt: SocketAddr,
+    options: &[String],
+) -> anyhow::Result<Child> {
     let mut command = Command::new(program);
     command.args(["serve", "--listen", &bolt.to_string(), "--data"]);
     command
         .arg(data)
+        .args(options)
         .stdout(Stdio::null())
         .stderr(Stdio::null());
     let process = command.spawn();
@@ -66,11 +72,22 @@ pub(super) struct Servers {
     directory: TempDir,
     /// Where drivers reach them. The first leads.
     bolt: Vec<SocketAddr>,
+    /// Further options of `retrograph serve`.
+    options: Vec<String>,
 }
 
 impl Servers {
     /// Starts so many members of a cluster, or for none a server that belongs to no cluster.
     pub(super) fn start(program: &Path, members: usize) -> anyhow::Result<Self> {
+        Self::with_options(program, members, Vec::new())
+    }
+
+    /// The same with further options of `retrograph serve`.
+    pub(super) fn with_options(
+        program: &Path,
+        members: usize,
+        options: Vec<String>,
+    ) -> anyhow::Result<Self> {
         let directory = tempfile::tempdir()?;
         let mut processes = Processes(Vec::new());
         // Where the others reach the first, and where drivers reach each.
@@ -95,7 +112,7 @@ impl Servers {
                 first.get_or_insert(address);
             }
             let bolt = free_address()?;
-            processes.0.push(serve(program, &data, bolt)?);
+            processes.0.push(serve(program, &data, bolt, &options)?);
             await_listener(bolt)?;
             addresses.push(bolt);
         }
@@ -103,6 +120,7 @@ impl Servers {
             processes,
             directory,
             bolt: addresses,
+            options,
         };
         servers.await_members(members)?;
         Ok(servers)
@@ -154,6 +172,7 @@ impl Servers {
             program,
             &self.directory.path().join(member.to_string()),
             self.bolt[member],
+            &self.options,
         )?;
         await_listener(self.bolt[member])
     }
