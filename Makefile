@@ -13,6 +13,7 @@ COUNT ?= 100000
 MINUTES ?= 30
 PACKAGES ?= $(TARGET)/packages
 SEEDS ?= 1000
+FEATURE_SEEDS ?= 3
 SIZES ?= 100000,1000000,10000000
 TCK_DIR ?= ../shared/tck
 DATA_DIR ?= ../shared/data
@@ -28,7 +29,7 @@ export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
 EVERY ?= 1
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit features duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
@@ -275,6 +276,10 @@ upgrade: build #> Exchange OLD (by default the program of scripts/released.sh) f
 
 crash: setup test-tools #> Long crash tests: kill, power cut and full disk (as root), bit rot
 	$(CARGO) run --release -p retrograph-jepsen
+
+.PHONY: features
+features: test-programs #> All features at once under faults, on one server and on three members, from FEATURE_SEEDS seeds after SEED
+	$(TARGET)/debug/retrograph-jepsen --seed $(SEED) features --seeds $(FEATURE_SEEDS)
 
 .PHONY: jepsen jepsen-long
 

@@ -14,6 +14,8 @@
 //!
 //! [`cluster`] has three members on a network of their own, and clients of all of them, under kills, pauses and cuts.
 //!
+//! [`features`] runs all features together against a model, under faults that need no root.
+//!
 //! [`contention`] lets many clients want the same, and counts what comes of it.
 //!
 //! SIGKILL alone proves little about durability, because the page cache survives it; the power cut on a
@@ -23,6 +25,7 @@
 pub mod cluster;
 pub mod contention;
 pub mod fault;
+pub mod features;
 pub mod graphs;
 pub mod history;
 pub mod import;

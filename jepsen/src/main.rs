@@ -9,6 +9,7 @@ use anyhow::Result;
 use clap::{Parser, Subcommand, ValueEnum};
 use retrograph_jepsen::cluster::{self, Fault, Kind, Matrix, Trial};
 use retrograph_jepsen::contention::{Contention, Work};
+use retrograph_jepsen::features::{self, Script};
 use retrograph_jepsen::history::{self, History};
 use retrograph_jepsen::scenario::{Outcome, Tester};
 use retrograph_jepsen::soak::Soak;
@@ -65,6 +66,24 @@ enum Command {
         /// Whether this process has namespaces of its own.
         #[arg(long, hide = true)]
         apart: bool,
+    },
+    /// All features at once against a model, on one server or three members under faults; needs no root.
+    Features {
+        /// How many seeds are run, from --seed on.
+        #[arg(long, default_value_t = 1)]
+        seeds: u64,
+        /// Runs a script that a failure has printed, in place of a seed.
+        #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+        script: Option<PathBuf>,
+        /// For how many minutes the script of a failure is shrunk.
+        #[arg(long, default_value_t = 10.0)]
+        shrink_minutes: f64,
+        /// Prints each request.
+        #[arg(long)]
+        verbose: bool,
+        /// The program `retrograph`; by default the one beside this one.
+        #[arg(long)]
+        retrograph: Option<PathBuf>,
     },
     /// Many clients that increment one counter at a server, this one's or any other that speaks Bolt.
     Contend {
@@ -231,6 +250,31 @@ fn run(arguments: &Arguments) -> Result<bool> {
                 faults: all_unless_said(faults),
             };
             return cluster(trial, *matrix, *apart);
+        }
+        Some(Command::Features {
+            seeds,
+            script,
+            shrink_minutes,
+            verbose,
+            retrograph,
+        }) => {
+            let trial = features::Trial {
+                program: retrograph.clone().map_or_else(beside, Ok)?,
+                shrinking: Duration::from_secs_f64(shrink_minutes * 60.0),
+                is_verbose: *verbose,
+            };
+            let scripts = match script {
+                Some(file) => vec![(
+                    file.display().to_string(),
+                    std::fs::read_to_string(file)?.parse()?,
+                )],
+                None => Vec::from_iter(
+                    (arguments.seed..)
+                        .take(*seeds as usize)
+                        .map(|seed| (format!("seed {seed}"), Script::of_seed(seed))),
+                ),
+            };
+            return trial.run(&scripts);
         }
         Some(Command::Soak {
             minutes,

@@ -16,9 +16,9 @@ mod matrix;
 mod members;
 mod network;
 mod past;
-mod preload;
+pub(crate) mod preload;
 mod register;
-mod session;
+pub(crate) mod session;
 mod set;
 mod unique;
 mod workload;
@@ -332,7 +332,7 @@ fn client(workload: &dyn Workload, shared: &Shared, mut random: ChaCha8Rng) {
         };
         let outcome = workload.step(open, &mut random);
         shared.counts[outcome as usize].fetch_add(1, Ordering::Relaxed);
-        if let Some((code, message)) = open.failure.take() {
+        if let Some(session::Failure { code, message, .. }) = open.failure.take() {
             let mut failures = shared.failures.lock();
             failures.entry(code).or_insert((0, message)).0 += 1;
         }

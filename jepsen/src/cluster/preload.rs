@@ -1,6 +1,6 @@
-//! A clock and syncs of its own for one process, which can be set while that runs: a library stands between the program and
-//! the functions of libc that tell the time and that sync files. Clocks that only measure how long something takes go on as
-//! they do.
+//! A clock, a disk and a way to a store of its own for one process, which can be set while that runs: a library stands between
+//! the program and the functions of libc that tell the time and that use files. Clocks that only measure how long something
+//! takes go on as they do.
 //!
 //! `libfaketime` sets clocks, too, but not in a program with an allocator that asks for the time, as ours.
 
@@ -13,9 +13,11 @@ use anyhow::Result;
 
 use crate::fault::{exists, run};
 
-/// Where the file of settings says how many microseconds the clock is ahead, and whether syncs fail.
+/// Where the file of settings says how many microseconds the clock is ahead, and which faults are in effect.
 const AHEAD: u64 = 0;
 const SYNCS_FAIL: u64 = 8;
+const DISK_IS_FULL: u64 = 16;
+const STORE_IS_UNREACHABLE: u64 = 24;
 
 /// See the module.
 pub(crate) struct Preload {
@@ -40,7 +42,7 @@ impl Preload {
         let (source, library) = (source.display(), preload.library.display());
         let command = format!("cc -O2 -shared -fPIC '{source}' -o '{library}'");
         run("sh", &["-c", &command])?;
-        fs::write(&preload.settings, [0; 16])?;
+        fs::write(&preload.settings, [0; 32])?;
         Ok(preload)
     }
 
@@ -52,6 +54,16 @@ impl Preload {
     /// Has every sync fail as that of a broken disk does, or work again.
     pub(crate) fn set_syncs_failing(&self, fail: bool) -> Result<()> {
         self.set(SYNCS_FAIL, fail.into())
+    }
+
+    /// Has no file below the folder in `PRELOAD_DISK` grow, or lets them again.
+    pub(crate) fn set_disk_full(&self, is_full: bool) -> Result<()> {
+        self.set(DISK_IS_FULL, is_full.into())
+    }
+
+    /// Lets nothing below the folder in `PRELOAD_STORE` be opened, or lets it again.
+    pub(crate) fn set_store_unreachable(&self, is_unreachable: bool) -> Result<()> {
+        self.set(STORE_IS_UNREACHABLE, is_unreachable.into())
     }
 
     fn set(&self, place: u64, number: i64) -> Result<()> {

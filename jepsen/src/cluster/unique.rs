@@ -87,7 +87,7 @@ impl Workload for Unique {
                 noted.open.insert(claim);
             }
             Outcome::NotDone => {
-                noted.is_taken |= failure.is_some_and(|(code, _)| taken.contains(&&**code));
+                noted.is_taken |= failure.is_some_and(|it| taken.contains(&&*it.code));
             }
         }
         outcome

@@ -195,6 +195,88 @@ fn a_file_is_deleted_only_when_neither_a_graph_nor_its_fork_needs_it() {
     command(&retrograph, "verify --store").success();
 }
 
+/// The cold files below a folder.
+fn cold_files(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    let mut all = Vec::from_iter(paths.flat_map(|path| {
+        if path.is_dir() {
+            cold_files(&path)
+        } else {
+            vec![path]
+        }
+    }));
+    all.retain(|path| path.to_string_lossy().contains(".parquet"));
+    all
+}
+
+#[test]
+fn cold_files_follow_their_graph_to_other_places_and_go_with_the_last_copy() {
+    let (retrograph, bucket) = tiered();
+    let mut member = Member::new();
+    member.retrograph = retrograph;
+    member.start_with(&["--cold-interval", "100ms", "--cold-delete-after", "0s"]);
+    let (retrograph, second) = (&member.retrograph, bucket.with_file_name("second"));
+    let is_encrypted = |file: &PathBuf| !fs::read(file).unwrap().starts_with(b"PAR1");
+    assert!(!cold_files(&bucket).is_empty() && cold_files(&bucket).iter().all(is_encrypted));
+    for (store, left) in [
+        ("members".to_owned(), &bucket),
+        (format!("file://{}", second.display()), &bucket),
+    ] {
+        command(
+            retrograph,
+            &format!("retention set g --hot 90d --store {store}"),
+        )
+        .success();
+        command(retrograph, "tier run g").success();
+        eventually("the former store is empty", || {
+            cold_files(left).is_empty().then_some(())
+        });
+        assert_eq!(past(retrograph, "g").success(), ANSWER);
+    }
+    command(retrograph, "graph fork g copy").success();
+    command(retrograph, "graph drop g").success();
+    eventually("the list of the dropped graph is gone", || {
+        let folders = fs::read_dir(second.join("holders")).unwrap().flatten();
+        let with_lists = folders
+            .filter(|it| fs::read_dir(it.path()).is_ok_and(|mut lists| lists.next().is_some()));
+        (with_lists.count() == 1).then_some(())
+    });
+    assert_eq!(past(retrograph, "copy").success(), ANSWER);
+    command(retrograph, "graph drop copy").success();
+    eventually("no file is left", || {
+        cold_files(&second).is_empty().then_some(())
+    });
+}
+
+#[test]
+fn cold_files_stay_in_the_regions_of_their_graph() {
+    let (retrograph, bucket) = tiered();
+    let mut member = Member::new();
+    member.retrograph = retrograph;
+    member.start_with(&["--region", "eu"]);
+    let retrograph = &member.retrograph;
+    let restrict = || retrograph.run(&["query", "system", "CALL graph.setResidency('g', ['eu'])"]);
+    let set = |options: &str| {
+        command(
+            retrograph,
+            &format!(
+                "retention set g --hot 90d --store file://{}{options}",
+                bucket.display()
+            ),
+        )
+    };
+    assert!(restrict().failure(1).contains("in no stated region"));
+    set(" --store-region eu").success();
+    restrict().success();
+    assert!(set(" --store-region us").failure(1).contains("is in us"));
+    assert!(set("-other").failure(1).contains("in no stated region"));
+    command(retrograph, "retention set g --hot 90d --store members").success();
+}
+
 #[test]
 fn backups_have_their_own_copies_and_put_lost_files_back() {
     let (retrograph, bucket) = tiered();

@@ -1,8 +1,8 @@
 //! A connection to one member over gRPC, by the client library for Rust.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
-use anyhow::{Context as _, Result};
 use retrograph_bolt::Value;
 use retrograph_bolt::client::Answer;
 use retrograph_bolt::message::request::{AuthToken, Extra, Mode};
@@ -13,12 +13,12 @@ use retrograph_client::{
 };
 use tokio::runtime::{Builder, Runtime};
 
-use super::{ANSWER_TIME, CONNECT_TIME, Failure, GRAPH};
+use super::{CONNECT_TIME, Failure};
 
 /// See the module.
 pub(super) struct GrpcConnection {
     runtime: Runtime,
-    graph: Graph,
+    client: Client,
     transaction: Option<Transaction>,
 }
 
@@ -28,6 +28,7 @@ impl From<Error> for Failure {
             code: error.code().unwrap_or("no answer").to_owned(),
             message: error.to_string(),
             is_lost: error.as_server().is_none(),
+            is_retried: error.retry() == Retry::Safe,
             is_open: error.retry() == Retry::Unknown || error.code() == Some("INTERNAL"),
         }
     }
@@ -40,27 +41,33 @@ impl Failure {
             code: "client".to_owned(),
             message,
             is_lost: false,
+            is_retried: false,
             is_open,
         }
     }
 }
 
 impl GrpcConnection {
-    pub(super) fn open(address: SocketAddr, user: &AuthToken) -> Result<Self> {
-        let runtime = Builder::new_current_thread().enable_all().build()?;
-        let name = user.principal.as_deref().context("no user")?;
-        let password = user.credentials.as_deref().context("no password")?;
+    pub(super) fn open(
+        address: SocketAddr,
+        user: &AuthToken,
+        patience: Duration,
+    ) -> Result<Self, Failure> {
+        let runtime = Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(|error| Failure::of_client(error.to_string(), false))?;
+        let [name, password] =
+            [&user.principal, &user.credentials].map(|it| it.as_deref().unwrap_or_default());
         let client = Client::builder()
             .endpoint(format!("http://{address}"))
             .allow_plaintext()
             .user(name, password)
             .connect_timeout(CONNECT_TIME)
-            .timeout(ANSWER_TIME)
+            .timeout(patience)
             .retry(RetryPolicy::never());
         let client = runtime.block_on(client.connect())?;
         Ok(Self {
             runtime,
-            graph: client.graph(GRAPH),
+            client,
             transaction: None,
         })
     }
@@ -71,18 +78,22 @@ impl GrpcConnection {
         parameters: Map,
         extra: &Extra,
     ) -> Result<Answer, Failure> {
-        let query = self.graph.query(text).params(given(parameters)?);
+        let query = self.graph(extra).query(text).params(given(parameters)?);
+        let query = match extra.metadata.get("token") {
+            Some(Value::String(token)) => query.token(token),
+            _ => query,
+        };
         let bookmarks = extra.bookmarks.iter();
         let query = bookmarks.fold(query.at(moment(extra)?), |query, it| query.after(it));
         let query = match extra.mode {
             Mode::Read => query.read_only(),
             Mode::Write => query,
         };
-        told(self.runtime.block_on(query.fetch_all())?)
+        Ok(told(self.runtime.block_on(query.fetch_all())?))
     }
 
     pub(super) fn begin(&mut self, extra: &Extra) -> Result<(), Failure> {
-        let transaction = self.graph.transaction().at(moment(extra)?);
+        let transaction = self.graph(extra).transaction().at(moment(extra)?);
         let bookmarks = extra.bookmarks.iter();
         let transaction = bookmarks.fold(transaction, |transaction, it| transaction.after(it));
         let transaction = match extra.mode {
@@ -100,7 +111,7 @@ impl GrpcConnection {
         match self.runtime.block_on(statement.fetch_all()) {
             Ok(answer) => {
                 self.transaction = Some(transaction);
-                told(answer)
+                Ok(told(answer))
             }
             Err(error) => {
                 // It ends by itself if it cannot be told.
@@ -114,6 +125,11 @@ impl GrpcConnection {
         let transaction = self.open_transaction()?;
         let bookmark = self.runtime.block_on(transaction.commit())?.bookmark;
         Ok((!bookmark.is_empty()).then_some(bookmark))
+    }
+
+    fn graph(&self, extra: &Extra) -> Graph {
+        self.client
+            .graph(extra.database.as_deref().unwrap_or_default())
     }
 
     fn open_transaction(&mut self) -> Result<Transaction, Failure> {
@@ -151,39 +167,31 @@ fn given(parameters: Map) -> Result<Vec<(String, Given)>, Failure> {
 }
 
 /// An answer as Bolt gives it.
-fn told((rows, summary): (Vec<Row>, Summary)) -> Result<Answer, Failure> {
-    let rows = rows.into_iter().map(|row| {
-        let values = row.into_values().into_iter().map(value);
-        values.collect::<Result<Vec<_>, _>>()
-    });
+fn told((rows, summary): (Vec<Row>, Summary)) -> Answer {
+    let rows = rows
+        .into_iter()
+        .map(|row| row.into_values().into_iter().map(value).collect());
     let version = summary
         .version
         .map(|version| ("version".to_owned(), Value::Int(version.cast_signed())));
     let bookmark = summary
         .bookmark
         .map(|bookmark| ("bookmark".to_owned(), Value::String(bookmark)));
-    Ok((
-        rows.collect::<Result<_, _>>()?,
+    (
+        rows.collect(),
         version.into_iter().chain(bookmark).collect(),
-    ))
+    )
 }
 
-fn value(value: Given) -> Result<Value, Failure> {
-    Ok(match value {
+/// A value as Bolt gives it. Of other types than these, workloads only search the text.
+fn value(value: Given) -> Value {
+    match value {
         Given::Null => Value::Null,
         Given::Bool(value) => Value::Bool(value),
         Given::Int(value) => Value::Int(value),
+        Given::Float(value) => Value::Float(value),
         Given::String(value) => Value::String(value),
-        Given::List(items) => Value::List(
-            items
-                .into_iter()
-                .map(self::value)
-                .collect::<Result<_, _>>()?,
-        ),
-        other => {
-            // Whatever the statement did is done.
-            let message = format!("no workload reads values such as {other:?}");
-            return Err(Failure::of_client(message, true));
-        }
-    })
+        Given::List(items) => Value::List(items.into_iter().map(self::value).collect()),
+        other => Value::String(format!("{other:?}")),
+    }
 }

@@ -1,6 +1,7 @@
 //! A client of one member, which tries nothing again and tells apart what is not done and what is not known.
 
 mod grpc;
+mod http;
 
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -13,6 +14,7 @@ use retrograph_bolt::value::Map;
 use retrograph_errors::ErrorCode;
 
 use grpc::GrpcConnection;
+use http::HttpConnection;
 
 /// The graph that is tested.
 pub(crate) const GRAPH: &str = "jepsen";
@@ -43,35 +45,51 @@ impl std::fmt::Display for Failed {
 
 impl std::error::Error for Failed {}
 
-/// What went wrong with a request, over either protocol.
-#[derive(Debug)]
-struct Failure {
-    code: String,
-    message: String,
+/// What went wrong with a request, over any protocol.
+#[derive(Clone, Debug)]
+pub(crate) struct Failure {
+    pub(crate) code: String,
+    pub(crate) message: String,
     /// No more can be said to the server.
-    is_lost: bool,
+    pub(crate) is_lost: bool,
+    /// Drivers repeat the request by themselves.
+    pub(crate) is_retried: bool,
     /// Had the request been one that commits, nobody could tell whether it did.
     is_open: bool,
+}
+
+impl Failure {
+    /// An answer with a code of Neo4j.
+    fn of_code(code: String, message: String) -> Self {
+        let is = |known: ErrorCode| known.neo4j() == code;
+        Self {
+            // The server was at fault: it does not say that it did nothing.
+            is_open: is(ErrorCode::CommitOutcomeUnknown) || is(ErrorCode::Internal),
+            is_retried: is(ErrorCode::NotLeading)
+                || code.contains(".TransientError.") && !is(ErrorCode::Terminated),
+            is_lost: false,
+            code,
+            message,
+        }
+    }
+
+    /// No answer.
+    fn lost(code: String, message: String) -> Self {
+        Self {
+            code,
+            message,
+            is_lost: true,
+            is_retried: false,
+            is_open: true,
+        }
+    }
 }
 
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         match error {
-            ClientError::Failed { code, message } => Self {
-                // The server was at fault: it does not say that it did nothing.
-                is_open: [ErrorCode::CommitOutcomeUnknown, ErrorCode::Internal]
-                    .iter()
-                    .any(|open| open.neo4j() == code),
-                is_lost: false,
-                code,
-                message,
-            },
-            error => Self {
-                code: error.to_string(),
-                message: format!("{error:?}"),
-                is_lost: true,
-                is_open: true,
-            },
+            ClientError::Failed { code, message } => Self::of_code(code, message),
+            error => Self::lost(error.to_string(), format!("{error:?}")),
         }
     }
 }
@@ -93,13 +111,15 @@ impl std::fmt::Display for Failure {
     }
 }
 
+impl std::error::Error for Failure {}
+
 /// See the module.
 pub(crate) struct Session {
     connection: Connection,
     /// No more can be said to the server.
     pub(crate) is_lost: bool,
-    /// The code and the message of the last failure, if it was not taken.
-    pub(crate) failure: Option<(String, String)>,
+    /// The last failure, if it was not taken.
+    pub(crate) failure: Option<Failure>,
 }
 
 /// How a transaction reads and writes.
@@ -111,27 +131,61 @@ pub(crate) fn extra(mode: Mode) -> Extra {
     }
 }
 
+/// The interfaces by which a client runs statements.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    Bolt,
+    Grpc,
+    Http,
+}
+
 /// How the client speaks with its member.
 enum Connection {
     Bolt(Box<Client<TcpStream>>),
     Grpc(Box<GrpcConnection>),
+    Http(HttpConnection),
 }
 
 impl Session {
     /// Opens one over Bolt.
     pub(crate) fn open(address: SocketAddr, user: &AuthToken) -> Result<Self, ClientError> {
+        Self::over_bolt(address, user, ANSWER_TIME)
+    }
+
+    /// Opens one that waits for each answer for some time.
+    pub(crate) fn over(
+        protocol: Protocol,
+        address: SocketAddr,
+        user: &AuthToken,
+        patience: Duration,
+    ) -> Result<Self, Failure> {
+        Ok(match protocol {
+            Protocol::Bolt => Self::over_bolt(address, user, patience)?,
+            Protocol::Grpc => Self::new(Connection::Grpc(Box::new(GrpcConnection::open(
+                address, user, patience,
+            )?))),
+            Protocol::Http => Self::new(Connection::Http(HttpConnection::new(
+                address, user, patience,
+            ))),
+        })
+    }
+
+    fn over_bolt(
+        address: SocketAddr,
+        user: &AuthToken,
+        patience: Duration,
+    ) -> Result<Self, ClientError> {
         let socket = TcpStream::connect_timeout(&address, CONNECT_TIME)?;
         socket.set_nodelay(true)?;
-        socket.set_read_timeout(Some(ANSWER_TIME))?;
-        socket.set_write_timeout(Some(ANSWER_TIME))?;
+        socket.set_read_timeout(Some(patience))?;
+        socket.set_write_timeout(Some(patience))?;
         let client = Client::connect(socket, "retrograph-jepsen/1", user.clone())?;
         Ok(Self::new(Connection::Bolt(Box::new(client))))
     }
 
     /// Opens one over gRPC.
     pub(crate) fn open_grpc(address: SocketAddr, user: &AuthToken) -> Result<Self> {
-        let connection = GrpcConnection::open(address, user)?;
-        Ok(Self::new(Connection::Grpc(Box::new(connection))))
+        Ok(Self::over(Protocol::Grpc, address, user, ANSWER_TIME)?)
     }
 
     const fn new(connection: Connection) -> Self {
@@ -145,7 +199,7 @@ impl Session {
     /// Takes note of a failure.
     fn note<T>(&mut self, answer: Result<T, Failure>) -> Result<T, Failure> {
         if let Err(failure) = &answer {
-            self.failure = Some((failure.code.clone(), failure.message.clone()));
+            self.failure = Some(failure.clone());
             self.is_lost |= failure.is_lost;
         }
         answer
@@ -161,6 +215,7 @@ impl Session {
         let answer = match &mut self.connection {
             Connection::Bolt(client) => ask(client, text, parameters, extra),
             Connection::Grpc(connection) => connection.run(text, parameters, &extra),
+            Connection::Http(connection) => connection.run(text, &parameters, &extra),
         };
         Ok(self.note(answer)?)
     }
@@ -170,6 +225,7 @@ impl Session {
         let begun = match &mut self.connection {
             Connection::Bolt(client) => say(client, Request::Begin(extra)).map(drop),
             Connection::Grpc(connection) => connection.begin(&extra),
+            Connection::Http(connection) => connection.begin(&extra),
         };
         self.before_commit(begun)
     }
@@ -179,6 +235,7 @@ impl Session {
         let answer = match &mut self.connection {
             Connection::Bolt(client) => ask(client, text, parameters, Extra::default()),
             Connection::Grpc(connection) => connection.continue_with(text, parameters),
+            Connection::Http(connection) => connection.continue_with(text, &parameters),
         };
         self.before_commit(answer)
     }
@@ -193,6 +250,7 @@ impl Session {
                 })
             }
             Connection::Grpc(connection) => connection.commit(),
+            Connection::Http(connection) => connection.commit(),
         };
         Ok(self.note(committed)?)
     }
