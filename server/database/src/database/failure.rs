@@ -11,11 +11,31 @@ use retrograph_graph::kv::StoreError;
 use retrograph_graph::{CommitError, GraphError};
 
 use super::DatabaseError;
+use crate::ForkError;
 
 /// An error whose cause may pass, although its type does not say so.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub struct Passing(pub Box<dyn Error + Send + Sync>);
+
+/// The error within a variant that shows itself as that error, and so does not name it as its source.
+fn wrapped<'e>(error: &'e (dyn Error + 'static)) -> Option<&'e (dyn Error + 'static)> {
+    match (
+        error.downcast_ref(),
+        error.downcast_ref(),
+        error.downcast_ref(),
+    ) {
+        (Some(ForkError::Store(inner)), ..) | (.., Some(GraphError::Store(inner))) => Some(inner),
+        (Some(ForkError::Graph(inner)), ..) | (_, Some(CommitError::Graph(inner)), _) => {
+            Some(inner)
+        }
+        (Some(ForkError::Commit(inner)), ..) => Some(inner),
+        (Some(ForkError::Query(inner)), ..) => Some(&**inner),
+        _ => error
+            .downcast_ref::<Box<QueryError>>()
+            .map(|inner| &**inner as _),
+    }
+}
 
 /// The code of one error, if its type has codes.
 fn own_code(error: &(dyn Error + 'static)) -> Option<ErrorCode> {
@@ -25,25 +45,16 @@ fn own_code(error: &(dyn Error + 'static)) -> Option<ErrorCode> {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
         )
     };
-    let of_query = error
-        .downcast_ref()
-        .or_else(|| error.downcast_ref::<Box<QueryError>>().map(Box::as_ref));
-    if error.is::<Passing>()
-        || error.downcast_ref().is_some_and(is_full)
-        || matches!(error.downcast_ref(), Some(StoreError::NoSpace { .. }))
-    {
-        return Some(ErrorCode::Unavailable);
-    }
-    match (error.downcast_ref(), error.downcast_ref()) {
-        (Some(CommitError::OutcomeUnknown { .. }), _) => Some(ErrorCode::CommitOutcomeUnknown),
-        (
-            Some(CommitError::NotLeading | CommitError::Clock { .. } | CommitError::Refused { .. }),
-            _,
-        )
-        | (_, Some(GraphError::Store(StoreError::NoSpace { .. }))) => Some(ErrorCode::Unavailable),
-        (_, Some(error)) => Some(of_graph(error)),
-        _ => of_query
-            .map(QueryError::code)
+    let is_full = error.downcast_ref().is_some_and(is_full)
+        || matches!(error.downcast_ref(), Some(StoreError::NoSpace { .. }));
+    match error.downcast_ref() {
+        Some(CommitError::OutcomeUnknown { .. }) => Some(ErrorCode::CommitOutcomeUnknown),
+        Some(CommitError::NotLeading | CommitError::Clock { .. } | CommitError::Refused { .. }) => {
+            Some(ErrorCode::Unavailable)
+        }
+        _ if is_full || error.is::<Passing>() => Some(ErrorCode::Unavailable),
+        _ => (error.downcast_ref().map(of_graph))
+            .or_else(|| error.downcast_ref().map(QueryError::code))
             .or_else(|| error.downcast_ref().map(DatabaseError::code)),
     }
 }
@@ -51,8 +62,10 @@ fn own_code(error: &(dyn Error + 'static)) -> Option<ErrorCode> {
 /// The first code among an error and its causes which says that the statement may succeed later, or may have succeeded. Without
 /// such a code, the caller is at fault.
 fn code_of(error: &(dyn Error + 'static)) -> ErrorCode {
-    let mut codes =
-        std::iter::successors(Some(error), |&error| error.source()).filter_map(own_code);
+    let mut codes = std::iter::successors(Some(error), |&error| {
+        wrapped(error).or_else(|| error.source())
+    })
+    .filter_map(own_code);
     codes
         .find(|code| code.is_transient() || *code == ErrorCode::CommitOutcomeUnknown)
         .unwrap_or(ErrorCode::ArgumentError)
@@ -89,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_cause_that_may_pass_decides_the_code_at_any_depth() {
-        let cases: [(Box<dyn Error + Send + Sync>, _); 7] = [
+        let cases: [(Box<dyn Error + Send + Sync>, _); 8] = [
             (
                 io::Error::from(io::ErrorKind::StorageFull).into(),
                 ErrorCode::Unavailable,
@@ -108,6 +121,10 @@ mod tests {
                 ErrorCode::ArgumentError,
             ),
             (CommitError::NotLeading.into(), ErrorCode::Unavailable),
+            (
+                ForkError::from(CommitError::NotLeading).into(),
+                ErrorCode::Unavailable,
+            ),
             (
                 QueryError::from(CommitError::NotLeading).into(),
                 ErrorCode::NotLeading,
