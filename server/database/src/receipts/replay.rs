@@ -85,7 +85,7 @@ pub enum ReplayError {
     )]
     OtherAnswer,
     /// The version is not kept any more.
-    #[error("pruned: the version of the answer is not kept any more")]
+    #[error("the version of the answer is not kept any more")]
     Pruned(#[source] GraphError),
     /// The release that made the receipt gave another meaning to its query.
     #[error(
