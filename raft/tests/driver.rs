@@ -363,6 +363,28 @@ fn a_failed_apply_stops_everything_with_its_cause() {
 }
 
 #[test]
+fn a_pause_finishes_the_writes_that_are_under_way_and_admits_no_other() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (log, machine) = (open_log(directory.path()), Recorder::starting_at(0));
+    let driver = open(&log, &machine);
+    let room = driver.reserve(1, &|| false).expect("room");
+    let pause = thread::scope(|scope| {
+        let pausing = scope.spawn(|| (driver.pause(), machine.data()));
+        driver
+            .propose(vec![7], Some(room))
+            .expect("taken")
+            .wait()
+            .expect("applied");
+        let (pause, data) = pausing.join().expect("paused");
+        assert_eq!(data, [[7]]);
+        pause
+    });
+    assert!(driver.reserve(1, &|| true).is_err());
+    drop(pause);
+    assert!(driver.reserve(1, &|| true).is_ok());
+}
+
+#[test]
 fn what_waits_is_bounded() {
     let directory = tempfile::tempdir().expect("a directory");
     let log = open_log(directory.path());
