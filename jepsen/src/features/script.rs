@@ -69,25 +69,15 @@ impl Operation {
     /// How often a seed has it.
     const fn times(self) -> usize {
         match self {
-            Self::Write | Self::ReadPast => 8,
-            Self::WriteValidTime
-            | Self::AddPerson
-            | Self::AddSecret
-            | Self::Probe
-            | Self::Receipt => 4,
+            Self::Write | Self::ReadPast => 5,
+            Self::WriteValidTime | Self::Deny | Self::Receipt | Self::PassDays => 3,
             Self::Schema
             | Self::MoveCold
             | Self::Erase
-            | Self::Deny
-            | Self::Revoke
-            | Self::PassDays => 3,
-            Self::Refactor
-            | Self::Undo
-            | Self::Fork
-            | Self::Alias
+            | Self::Probe
+            | Self::Refactor
             | Self::Hold
             | Self::Private
-            | Self::Replay
             | Self::Audit => 2,
             _ => 1,
         }

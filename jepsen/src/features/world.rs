@@ -24,10 +24,12 @@ use super::site::{Ended, PATIENCE, PAUSE, Site};
 use super::ticker::Ticker;
 use crate::cluster::session::{Failure, Protocol};
 
-/// The places of the graphs that are never dropped. The second is used by an alias, and the third belongs to another tenant.
+/// The places of the graphs that are never dropped. The second is used by an alias, and the last belongs to another tenant. The third
+/// is never administered, so that the leader of the cluster leaves it to another member.
 pub(super) const MAIN: usize = 0;
 pub(super) const SHOP: usize = 1;
-pub(super) const THEIRS: usize = 2;
+pub(super) const APART: usize = 2;
+pub(super) const THEIRS: usize = 3;
 
 /// How long a statement waits for its answer: one that only uses a graph, and one that administers.
 const ANSWER_TIME: Duration = Duration::from_secs(6);
@@ -109,7 +111,7 @@ impl World {
             "CREATE DATABASE `shop-1`",
             "CREATE ALIAS shop FOR DATABASE `shop-1`",
             "CREATE DATABASE theirs",
-            "CREATE DATABASE spare",
+            "CREATE DATABASE apart",
             "CALL tenant.assignGraph('other', 'theirs')",
         ] {
             world.set(text)?;
@@ -121,7 +123,7 @@ impl World {
             world.set(&format!("CALL tenant.assignUser('{tenant}', '{name}')"))?;
             world.set(&format!("GRANT ROLES {roles} TO {name}"))?;
         }
-        for [name, own_name] in [["main"; 2], ["shop", "shop-1"], ["theirs"; 2]] {
+        for [name, own_name] in [["main"; 2], ["shop", "shop-1"], ["apart"; 2], ["theirs"; 2]] {
             world.write(
                 name,
                 "CREATE CONSTRAINT person_email FOR (p:Person) REQUIRE p.email IS PERSONAL",
@@ -233,14 +235,33 @@ impl World {
         all.into_iter().choose(&mut self.dice)
     }
 
+    /// A graph that may be administered.
     pub(super) fn any_graph(&mut self) -> usize {
-        self.dice.random_range(0..self.graphs.len())
+        self.any((0..self.graphs.len()).filter(|place| *place != APART))
+            .unwrap_or(MAIN)
     }
 
-    /// A graph of the tenant `main`.
+    /// The same of the tenant `main`.
     pub(super) fn any_own_graph(&mut self) -> usize {
-        self.any((0..self.graphs.len()).filter(|place| *place != THEIRS))
+        self.any((0..self.graphs.len()).filter(|place| ![APART, THEIRS].contains(place)))
             .unwrap_or(MAIN)
+    }
+
+    /// One of those among some ids that the most graphs have.
+    pub(super) fn any_most_copied(
+        &mut self,
+        ids: Vec<i64>,
+        ids_of: impl Fn(&Content) -> &BTreeSet<i64>,
+    ) -> Option<i64> {
+        let copies = |id: &i64| {
+            self.graphs
+                .iter()
+                .filter(|graph| ids_of(&graph.content).contains(id))
+                .count()
+        };
+        let most = ids.iter().map(copies).max();
+        let best = Vec::from_iter(ids.iter().copied().filter(|id| Some(copies(id)) == most));
+        self.any(best)
     }
 
     pub(super) fn any_member(&mut self) -> usize {

@@ -142,16 +142,22 @@ impl World {
         self.probe_graph(at)
     }
 
-    /// Denies a note to the clerk in the graph where it was written. That has to hide it at once, at all members and in all copies.
-    pub(super) fn deny(&mut self) -> Result<()> {
-        let (id, name) = match self.any(self.open_notes.clone()) {
-            Some(open) => open,
+    /// Denies a note, and prefers one that a copy has too.
+    pub(super) fn deny_any(&mut self) -> Result<()> {
+        let open = Vec::from_iter(self.open_notes.keys().copied());
+        let id = match self.any_most_copied(open, |content| &content.notes) {
+            Some(id) => id,
             None => {
                 let at = self.any_own_graph();
-                (self.add_note(at)?, self.name(at))
+                self.add_note(at)?
             }
         };
-        self.open_notes.remove(&id);
+        self.deny(id)
+    }
+
+    /// Denies a note to the clerk in the graph where it was written. That has to hide it at once, at all members and in all copies.
+    pub(super) fn deny(&mut self, id: i64) -> Result<()> {
+        let name = self.open_notes.remove(&id).unwrap_or_default();
         let condition = format!("resource has id && resource.id == {id}");
         let is_denial = self.dice.random();
         self.set(&match is_denial {
@@ -166,7 +172,8 @@ impl World {
             .filter(|at| self.graphs[*at].content.notes.contains(&id))
             .collect::<Vec<_>>()
         {
-            for (place, text) in (0..self.site.members.len()).zip(OF_PRESENT) {
+            for place in 0..self.site.members.len() {
+                let text = self.any(OF_PRESENT.into_iter().take(2)).unwrap_or_default();
                 self.try_query("clerk", at, text, place)?;
             }
         }
@@ -174,9 +181,13 @@ impl World {
     }
 
     /// Takes the writer's role away while a transaction of the writer is open at each member. None of them may commit, and no write that
-    /// begins afterwards.
-    pub(super) fn revoke(&mut self) -> Result<()> {
-        let (at, id) = (self.any_own_graph(), self.next_id());
+    /// begins afterwards. `meanwhile` is called when the transactions are open.
+    pub(super) fn revoke(
+        &mut self,
+        at: usize,
+        meanwhile: impl FnOnce(&mut Self) -> Result<()>,
+    ) -> Result<()> {
+        let id = self.next_id();
         let (name, mut open) = (self.name(at), Vec::new());
         let late = self.request(
             "writer",
@@ -216,6 +227,7 @@ impl World {
                 "ALTER USER writer SET STATUS ACTIVE",
             ],
         };
+        meanwhile(self)?;
         self.set(revocation)?;
         for mut session in open {
             let outcome = session.commit();

@@ -12,7 +12,7 @@ use crate::features::model::{Content, Fate, Graph, Snapshot};
 use crate::features::world::{MAIN, SHOP, THEIRS, Task, World};
 
 /// How many graphs there are at most.
-const GRAPHS_MAX: usize = 5;
+const GRAPHS_MAX: usize = 6;
 
 /// A query that says whether a graph exists, or does not.
 fn exists(name: &str, is_there: bool) -> String {
@@ -71,6 +71,12 @@ impl World {
             self.drop_graph(THEIRS + 1)?;
         }
         let (at, name) = (self.any_own_graph(), format!("copy{}", self.next_id()));
+        // Later erasures and denials have to reach these in the copy.
+        for _ in 0..2 {
+            self.add_person(at)?;
+            self.add_note(at)?;
+        }
+        self.observe(at)?;
         let (moment, begun, own_name) = (
             self.any_moment(at),
             self.site.now(),

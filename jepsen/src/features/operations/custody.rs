@@ -11,7 +11,7 @@ use retrograph_bolt::message::request::Mode;
 use crate::features::client::text;
 use crate::features::invariant::{Invariant, require};
 use crate::features::model::{DAY, Fate, Hold, canary};
-use crate::features::world::{MAIN, THEIRS, Task, World};
+use crate::features::world::{APART, MAIN, THEIRS, Task, World};
 
 /// The files below a folder. A server may delete some meanwhile.
 fn files(folder: &Path) -> Vec<PathBuf> {
@@ -251,26 +251,26 @@ impl World {
     /// Erases a person in a graph, and so in all its copies. The erasure of a held person has to wait.
     pub(super) fn erase(&mut self) -> Result<()> {
         let held = self.graphs[MAIN].hold.map(|hold| hold.person);
-        let at = if held.is_some() && self.dice.random() {
-            MAIN
-        } else {
-            self.any_graph()
-        };
-        let living = Vec::from_iter(
-            self.graphs[at]
-                .content
-                .people
-                .iter()
-                .copied()
-                .filter(|id| !self.fates.contains_key(id)),
+        let erasable = self
+            .graphs
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| *at != APART);
+        let people = erasable.flat_map(|(_, graph)| &graph.content.people);
+        let living = Vec::from_iter(people.copied().filter(|id| !self.fates.contains_key(id)));
+        let waiting = held.filter(|id| living.contains(id) && self.dice.random());
+        let person =
+            match waiting.or_else(|| self.any_most_copied(living, |content| &content.people)) {
+                Some(person) => person,
+                None => {
+                    let at = self.any_graph();
+                    self.add_person(at)?
+                }
+            };
+        let holders = Vec::from_iter(
+            (0..self.graphs.len()).filter(|at| self.graphs[*at].content.people.contains(&person)),
         );
-        let person = match held
-            .filter(|id| living.contains(id))
-            .or_else(|| self.any(living))
-        {
-            Some(person) => person,
-            None => self.add_person(at)?,
-        };
+        let at = self.any(holders).unwrap_or(MAIN);
         // The name of a property has to be known to the graph.
         self.write(&self.name(at), "MATCH (r:Root) SET r.name = 'root'")?;
         self.fates.insert(

@@ -1,6 +1,7 @@
 //! The steps that begin a fault, change the leader or set the clocks ahead. A single server has no links and no other leader, and is
 //! killed instead.
 
+use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -9,12 +10,15 @@ use retrograph_bolt::message::request::Mode;
 
 use crate::features::invariant::Invariant;
 use crate::features::nemesis::Fault;
-use crate::features::world::World;
+use crate::features::site::PAUSE;
+use crate::features::world::{APART, World};
 
 /// A fault begins at most this long after its step, and so in the middle of another one.
 const DELAY_MAX: Duration = Duration::from_millis(600);
 
 const LEADER: &str = "CALL cluster.members() YIELD id, role WHERE role = 'leader' RETURN id - 1";
+const LEADER_APART: &str =
+    "CALL cluster.graphs() YIELD graph, leader WHERE graph = 'apart' RETURN leader - 1";
 
 impl World {
     /// Waits for the end of the last fault, and chooses the victim of the next: the leader of the cluster half of the time.
@@ -49,20 +53,46 @@ impl World {
         self.strike(|_, victim| Fault::FullDisk(victim))
     }
 
-    /// Cuts one or both links of a member.
-    pub(super) fn cut_links(&mut self, count: usize) -> Result<()> {
+    /// Cuts both links of a member.
+    pub(super) fn isolate(&mut self) -> Result<()> {
         self.strike(|world, victim| match world.site.members.len() {
             1 => Fault::End(victim, "KILL"),
-            members => {
-                let first = world.dice.random_range(0..2);
-                Fault::Cut(
-                    victim,
-                    (first..first + count)
-                        .map(|step| (victim + 1 + step % 2) % members)
-                        .collect(),
-                )
-            }
+            members => Fault::Cut(
+                victim,
+                (0..members).filter(|other| *other != victim).collect(),
+            ),
         })
+    }
+
+    /// Cuts the link between the leader of the cluster and the leader of another graph, which then does not hear at once of a revocation
+    /// or a denial that follows.
+    pub(super) fn cut_link(&mut self) -> Result<()> {
+        if self.site.members.len() == 1 {
+            return self.end_member("KILL");
+        }
+        self.settle()?;
+        let leader = self.read("system", LEADER)?.integer().rem_euclid(3) as usize;
+        let apart = self.read("system", LEADER_APART)?.integer().rem_euclid(3) as usize;
+        let other = if apart == leader {
+            (leader + self.dice.random_range(1..3)) % 3
+        } else {
+            apart
+        };
+        let cut = |world: &mut Self| {
+            world
+                .nemesis
+                .strike(Fault::Cut(other, vec![leader]), Duration::ZERO)?;
+            thread::sleep(PAUSE);
+            Ok(())
+        };
+        match self.dice.random() {
+            true => self.revoke(APART, cut),
+            false => {
+                let note = self.add_note(APART)?;
+                cut(self)?;
+                self.deny(note)
+            }
+        }
     }
 
     /// Takes the object stores from one member, or from all.
@@ -88,7 +118,7 @@ impl World {
         let days = self.dice.random_range(1..25);
         self.pass_time(days * 86_400)?;
         // The horizons move once a minute, and when a retention is set.
-        self.set("CALL graph.retain('spare', null)").map(drop)
+        self.set("CALL graph.retain('apart', null)").map(drop)
     }
 
     /// Sets all clocks ahead, and waits until the members go by them. A member trusts the jump only if another one confirms it.

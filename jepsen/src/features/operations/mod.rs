@@ -9,6 +9,7 @@ mod faults;
 mod sharing;
 
 use anyhow::Result;
+use rand::RngExt as _;
 
 pub(super) use self::evidence::Evidence;
 pub(super) use self::sharing::Spending;
@@ -41,9 +42,12 @@ impl World {
             Operation::MoveCold => self.move_cold(),
             Operation::Hold => self.hold_or_release(),
             Operation::Erase => self.erase(),
-            Operation::Deny => self.deny(),
+            Operation::Deny => self.deny_any(),
             Operation::Probe => self.probe(),
-            Operation::Revoke => self.revoke(),
+            Operation::Revoke => {
+                let at = self.any_own_graph();
+                self.revoke(at, |_| Ok(()))
+            }
             Operation::Users => self.change_users(),
             Operation::Tenants => self.share_graph(),
             Operation::Private => self.ask_privately(),
@@ -56,8 +60,8 @@ impl World {
             Operation::Restart => self.end_member("TERM"),
             Operation::Pause => self.pause_member(),
             Operation::ChangeLeader => self.change_leader(),
-            Operation::Isolate => self.cut_links(2),
-            Operation::CutLink => self.cut_links(1),
+            Operation::Isolate => self.isolate(),
+            Operation::CutLink => self.cut_link(),
             Operation::FillDisk => self.fill_disk(),
             Operation::LoseStore => self.lose_store(),
         }
@@ -65,7 +69,7 @@ impl World {
 
     /// Changes one of the graphs, and compares it with the model.
     fn on_any_graph(&mut self, change: impl FnOnce(&mut Self, usize) -> Result<()>) -> Result<()> {
-        let at = self.any_graph();
+        let at = self.dice.random_range(0..self.graphs.len());
         change(self, at)?;
         self.observe(at)
     }
