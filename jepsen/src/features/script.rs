@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn a_failure_is_shrunk_to_the_steps_that_it_needs() {
         let script = Script::of_seed(1);
-        let needed = [7, 40, 41, 70].map(|at| script.steps[at]);
+        let needed = [7, 40, 41, 60].map(|at| script.steps[at]);
         let fails = |script: &Script| {
             let last = script.steps.iter().position(|step| *step == needed[3]);
             let failed = last.filter(|_| needed.iter().all(|step| script.steps.contains(step)));
