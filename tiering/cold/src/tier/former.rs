@@ -1,10 +1,7 @@
-//! Removes from a store what graphs have left behind: when they were dropped, when they moved to another store, or when a restore
-//! or a recovery gave them a new incarnation.
-
-use std::time::Duration;
+//! Removes from a store what graphs have left behind: when they were dropped, when they moved to another store, or when a recovery
+//! gave them a new incarnation.
 
 use retrograph_graph::clock::{Clock as _, MachineClock};
-use retrograph_graph::ids::SystemTime;
 use retrograph_objects::Objects;
 use retrograph_server::Database;
 
@@ -12,23 +9,14 @@ use super::holders::{HOLDERS, empty_trash, folder_of, names_in, read_lists, rele
 use super::mover::TierError;
 use super::store::ColdStore;
 
-/// A graph renews its list every hour. The database that this one was restored from is taken for gone if it has not done so for this
-/// long.
-const ABANDONED_AFTER: Duration = Duration::from_hours(30 * 24);
-
-/// When a list of a former timeline is released unless it is renewed.
-pub(super) const fn abandoned_at(written: SystemTime) -> SystemTime {
-    SystemTime(written.0.saturating_add(ABANDONED_AFTER.as_micros() as i64))
-}
-
 pub(super) fn folder_in(list: &str) -> &str {
     list.split('/').nth(1).unwrap_or_default()
 }
 
 impl ColdStore {
     /// Removes the lists that no graph of a database will renew, and puts their files into the trash. Only the leader of the cluster
-    /// does so. Returns the lists of the database that stay.
-    pub(super) fn release_abandoned(
+    /// does so. Returns the lists that stay, of the database and of those that it was restored from.
+    fn release_abandoned(
         &self,
         database: &Database,
         objects: &Objects,
@@ -42,9 +30,10 @@ impl ColdStore {
                 .is_some_and(|(it, ..)| it == own || former.iter().any(|former| former == it))
         };
         let ended = |list: &str| {
-            let ((timeline, group, written), dropped) = writer_of(list).zip(dropped.as_ref())?;
+            let ((timeline, group, _), dropped) = writer_of(list).zip(dropped.as_ref())?;
+            // The database that this one was restored from may be started again, however long it has been stopped.
             if timeline != own {
-                return (abandoned_at(written) < now).then_some(now);
+                return None;
             }
             // A graph that was recovered from its last copy has another folder.
             let is_replaced = || {

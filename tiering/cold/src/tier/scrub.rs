@@ -11,7 +11,7 @@ use retrograph_graph::Graph;
 use retrograph_graph::ids::SystemTime;
 use retrograph_server::{ColdPlace, Database, Remainder};
 
-use super::former::{abandoned_at, folder_in};
+use super::former::folder_in;
 use super::holders::{
     TRASH, due_of, folder_of, names_in, read_list, stores_of, unique, write_list, writer_of,
 };
@@ -87,16 +87,14 @@ impl ColdStore {
                     .iter()
                     .any(|graph| id_in(&folder_of(graph)) == id_in(folder_in(list)))
             };
-            let lists = staying
-                .iter()
-                .filter(is_of_graphs)
-                .filter_map(|list| writer_of(list));
-            let of_original = lists.filter(|(timeline, ..)| *timeline != database.timeline());
-            if let Some(written) = of_original.map(|(.., written)| written).max() {
-                let what = format!(
-                    "the cold files in {url} of the database from which this one was restored"
-                );
-                left.push(Remainder::new(what).until(Some(self.due_after(abandoned_at(written)))));
+            let is_of_original = |list: &&String| {
+                writer_of(list).is_some_and(|(timeline, ..)| timeline != database.timeline())
+            };
+            if let Some(list) = staying.iter().filter(is_of_graphs).find(is_of_original) {
+                left.push(Remainder::new(format!(
+                    "the cold files of the database from which this one was restored or recovered; if that one is gone, release the files of {}",
+                    objects.url_of(list)
+                )));
                 continue;
             }
             // A file that was merged, pruned or dropped before the erasure is in no list of erased files.

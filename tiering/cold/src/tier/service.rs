@@ -17,7 +17,7 @@ use retrograph_objects::Credentials;
 use retrograph_server::{COLD_FOLDER, ColdTier, Database, DatabaseError, FormerStore, TierPolicy};
 use tracing::{info, warn};
 
-use super::holders::{TRASH, names_in, stores_of, writer_of};
+use super::holders::{TRASH, names_in, writer_of};
 use super::mover::{Moved, Mover, TierError, misplaced};
 use super::store::{CacheSettings, ColdStore};
 use super::{metrics, procedures};
@@ -147,13 +147,6 @@ impl Tiering {
         let hashes = hashes_of(graph);
         self.store
             .tidy(&database.cold_holder(policy.group, graph))?;
-        // No other task looks at a store that is not a former one, and a restore leaves lists there.
-        if !database.former_timelines().is_empty() {
-            for url in stores_of(graph) {
-                self.store
-                    .release_abandoned(database, &self.store.objects(&url, true)?)?;
-            }
-        }
         self.work.lock().entry(policy.group).or_default().tidied =
             Some((hashes, MachineClock.now()));
         graph.sweep(go_on)?;
