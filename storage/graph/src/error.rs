@@ -388,7 +388,7 @@ pub enum CommitError {
     #[error("this member does not lead the graph")]
     NotLeading,
     /// The graph takes no commits: its log or its store has failed, or can only be read. Nothing was written, and
-    /// trying again is of no use.
+    /// trying again helps only when the cause is gone.
     #[error("the graph takes no writes, nothing was written: {reason}")]
     Stopped {
         /// Why, and what to do.

@@ -122,11 +122,15 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
     }
 }
 
-const fn of_commit(error: &CommitError) -> ErrorCode {
+/// The code of a commit that has failed.
+#[must_use]
+pub const fn of_commit(error: &CommitError) -> ErrorCode {
     match error {
         CommitError::Conflict { .. } | CommitError::ViewTooOld { .. } => ErrorCode::Conflict,
         CommitError::NotLeading => ErrorCode::NotLeading,
-        CommitError::Clock { .. } | CommitError::Refused { .. } => ErrorCode::Unavailable,
+        CommitError::Clock { .. } | CommitError::Refused { .. } | CommitError::Stopped { .. } => {
+            ErrorCode::Unavailable
+        }
         CommitError::OutcomeUnknown { .. } => ErrorCode::CommitOutcomeUnknown,
         CommitError::Graph(error) => of_graph(error),
         _ => ErrorCode::Internal,
@@ -149,6 +153,10 @@ mod tests {
         };
         assert!(!of_commit(&unknown).is_transient());
         assert_eq!(of_commit(&CommitError::NotLeading), ErrorCode::NotLeading);
+        let stopped = CommitError::Stopped {
+            reason: "no space left".to_owned(),
+        };
+        assert!(of_commit(&stopped).is_transient());
         let overloaded = QueryError::Overloaded {
             reason: "too much".to_owned(),
             retry_after_ms: 5,

@@ -4,7 +4,7 @@
 use std::error::Error;
 use std::io;
 
-use retrograph_engine::error_codes::of_graph;
+use retrograph_engine::error_codes::{of_commit, of_graph};
 use retrograph_engine::{QueryError, RuntimeError};
 use retrograph_errors::{ErrorCode, chain};
 use retrograph_graph::kv::StoreError;
@@ -48,10 +48,8 @@ fn own_code(error: &(dyn Error + 'static)) -> Option<ErrorCode> {
     let is_full = error.downcast_ref().is_some_and(is_full)
         || matches!(error.downcast_ref(), Some(StoreError::NoSpace { .. }));
     match error.downcast_ref() {
-        Some(CommitError::OutcomeUnknown { .. }) => Some(ErrorCode::CommitOutcomeUnknown),
-        Some(CommitError::NotLeading | CommitError::Clock { .. } | CommitError::Refused { .. }) => {
-            Some(ErrorCode::Unavailable)
-        }
+        Some(CommitError::NotLeading) => Some(ErrorCode::Unavailable),
+        Some(commit) => Some(of_commit(commit)),
         _ if is_full || error.is::<Passing>() => Some(ErrorCode::Unavailable),
         _ => (error.downcast_ref().map(of_graph))
             .or_else(|| error.downcast_ref().map(QueryError::code))
