@@ -563,6 +563,24 @@ fn a_group_sleeps_without_an_absent_member_until_that_is_back() {
     cluster.check(&acknowledged);
 }
 
+#[test]
+fn a_member_that_falls_silent_as_the_group_goes_to_sleep_costs_no_leadership() {
+    let cluster = Cluster::new(GroupOptions::default());
+    cluster.commit();
+    let leader = cluster.leader();
+    let leadership = cluster.running[&leader].leadership();
+    for silent in ALL.into_iter().filter(|member| *member != leader) {
+        // The group is idle for long enough to sleep.
+        thread::sleep(Duration::from_millis(2_500));
+        cluster.network.silence(silent);
+        cluster.running[&leader].rest(&BTreeSet::new());
+        thread::sleep(2 * cluster.options.election_max);
+        assert!(commit(cluster.graph(leader)).is_some());
+        assert_eq!(cluster.running[&leader].leadership(), leadership);
+        cluster.network.heal();
+    }
+}
+
 /// Else it would hand over to the one that is gone, and take no entries meanwhile.
 #[test]
 fn who_takes_over_a_group_that_slept_does_not_count_on_the_leader_before() {

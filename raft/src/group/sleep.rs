@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Raft, ReadPolicy};
 use parking_lot::Mutex;
@@ -289,15 +290,18 @@ impl ReplicatedGroup {
         // What still says that this member leads would wake the others again.
         self.raft.runtime_config().tick(false);
         tokio::time::sleep(self.options.heartbeat).await;
-        let mut agreed_since = Some(idle_since);
-        for other in others {
-            let asked = self.network.call(other, Request::Sleep { vote, last });
-            if !matches!(asked.await, Ok(Response::Asleep)) {
-                agreed_since = None;
-                break;
-            }
-        }
-        if !self.network.sleep.asked(agreed_since, left_out) {
+        let asked = others
+            .into_iter()
+            .map(|other| self.network.call(other, Request::Sleep { vote, last }));
+        // The leader does not beat meanwhile, and would lose its lease if it waited longer for a member that has just fallen silent.
+        let answers = timeout(2 * self.options.heartbeat, join_all(asked)).await;
+        let all_agree =
+            answers.is_ok_and(|all| all.iter().all(|it| matches!(it, Ok(Response::Asleep))));
+        if !self
+            .network
+            .sleep
+            .asked(all_agree.then_some(idle_since), left_out)
+        {
             self.raft.runtime_config().tick(true);
             // Those who sleep wake by it. If it has stopped, nobody expects to hear of it.
             let _ = self.raft.trigger().heartbeat().await;

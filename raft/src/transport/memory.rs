@@ -24,6 +24,8 @@ struct State {
     members: HashMap<(MemberId, GroupId), Weak<ReplicatedGroup>>,
     /// From whom to whom nothing gets through.
     cut: HashSet<(MemberId, MemberId)>,
+    /// The members for which messages are lost without an error.
+    silenced: HashSet<MemberId>,
     lost_percent: u64,
     delay: Range<Duration>,
     chance: u64,
@@ -72,9 +74,16 @@ impl MemoryNetwork {
         }
     }
 
+    /// Lets nothing reach a member, and keeps the senders waiting, as a paused process does.
+    pub fn silence(&self, member: MemberId) {
+        self.0.lock().silenced.insert(member);
+    }
+
     /// Lets everything through again.
     pub fn heal(&self) {
-        self.0.lock().cut.clear();
+        let mut state = self.0.lock();
+        state.cut.clear();
+        state.silenced.clear();
     }
 
     /// Loses so many of a hundred messages, requests and answers alike.
@@ -96,6 +105,9 @@ impl MemoryNetwork {
         };
         if !delay.is_zero() {
             tokio::time::sleep(delay).await;
+        }
+        if self.0.lock().silenced.contains(&to) {
+            std::future::pending::<()>().await;
         }
         let is_cut = self.0.lock().cut.contains(&(from, to));
         let lost = |reason: &str| TransportError::Lost {
