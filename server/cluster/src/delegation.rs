@@ -110,14 +110,13 @@ impl Cluster {
 
     /// Whether this member would lead graphs by delegation.
     pub(crate) fn accepts_delegations(&self) -> bool {
-        let is_stopping = self.listeners.get().is_some_and(|it| *it.stop.borrow());
         let is_drained = || {
             self.database
                 .drained_members()
                 .is_ok_and(|drained| drained.contains(&self.member))
         };
         self.balances.load(Ordering::Relaxed)
-            && !is_stopping
+            && !self.is_stopping()
             && !self.has_wrong_clock.load(Ordering::Relaxed)
             && !self.database.is_out_of_touch()
             && !is_drained()

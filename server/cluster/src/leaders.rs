@@ -85,6 +85,19 @@ impl Cluster {
         }
     }
 
+    /// Hands the cluster and the graphs that this member leads to another member, before it stops. If that fails, the others elect a
+    /// leader. On a thread that may wait.
+    pub fn give_way(&self) {
+        // The others may be stopping at the same time.
+        if self.database.leads()
+            && self.probe().is_ok()
+            && let Some(other) = self.other_that_is_up()
+        {
+            self.database.transfer_leadership(other);
+        }
+        self.database.hand_back_graphs();
+    }
+
     /// Waits until this member leads a graph, if it is about to.
     pub fn wait_to_lead(&self, graph: &Arc<Graph>) {
         let begun = Instant::now();

@@ -207,6 +207,9 @@ struct Status {
     /// How its archive is, if it has one.
     #[serde(default)]
     archive: Option<archive::Archive>,
+    /// Whether its server has been told to stop.
+    #[serde(default)]
+    is_stopping: bool,
 }
 
 /// What was heard of another member.
@@ -412,6 +415,10 @@ impl Cluster {
         MemberLink::ask(self, member.0, topic::LISTENERS, question, PATIENCE)
     }
 
+    fn is_stopping(&self) -> bool {
+        self.listeners.get().is_some_and(|it| *it.stop.borrow())
+    }
+
     fn bolt_address(&self) -> Option<String> {
         self.listeners.get()?.bolt_address.clone()
     }
@@ -454,6 +461,7 @@ impl Cluster {
         let silent = self.silent.lock().iter().map(|member| member.0).collect();
         Status {
             awaits_leases: true,
+            is_stopping: self.is_stopping(),
             is_out_of_touch: self.database.is_out_of_touch(),
             silent,
             imports: self.database.running_imports(),

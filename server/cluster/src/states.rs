@@ -177,7 +177,15 @@ impl Cluster {
     pub(crate) fn other_that_is_up(&self) -> Option<MemberId> {
         let members = self.members().ok()?.into_iter();
         let mut others = members.filter(|member| member.id != self.member);
-        let found = others.find(|member| member.is_up && member.votes && !member.is_drained);
+        let is_stopping = |id| {
+            self.heard
+                .lock()
+                .get(&id)
+                .is_some_and(|heard| heard.status.is_stopping)
+        };
+        let found = others.find(|member| {
+            member.is_up && member.votes && !member.is_drained && !is_stopping(member.id)
+        });
         found.map(|member| member.id)
     }
 }

@@ -118,7 +118,6 @@ impl Member {
             runtime,
             ..
         } = self;
-        database.hand_back_graphs();
         drop((cluster, database));
         network.close();
         drop(runtime);

@@ -34,6 +34,9 @@ use crate::{bolt, grpc, http};
 /// How long connections may take to end when the server stops.
 const STOP_TIME: Duration = Duration::from_secs(5);
 
+/// For how much of that time a member of a cluster goes on leading.
+const LEADING_TIME: Duration = Duration::from_secs(1);
+
 /// How long a connection may take to be told that there is no place for it.
 const REFUSAL_TIME: Duration = Duration::from_secs(2);
 
@@ -550,13 +553,21 @@ impl Server {
                 () = tell_readiness(&shared, told.as_deref()) => {}
             }
             // Connections see the stop as well: they let transactions end, and roll back what does not in time.
-            let ends = tokio::time::Instant::now() + STOP_TIME;
-            while connections.are_open() || shared.workers.are_busy() {
-                if tokio::time::Instant::now() >= ends {
-                    break;
+            let drained = || async {
+                while connections.are_open() || shared.workers.are_busy() {
+                    tokio::time::sleep(Duration::from_millis(10)).await;
                 }
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
+            };
+            let give_way = async {
+                let Some(cluster) = shared.cluster.clone() else {
+                    return;
+                };
+                // No new writer reaches this member, so it leads only as long as it takes to end a short transaction.
+                let _ = timeout(LEADING_TIME, drained()).await;
+                // A panic has been printed, and the others then elect a leader.
+                let _ = tokio::task::spawn_blocking(move || cluster.give_way()).await;
+            };
+            let _ = tokio::join!(timeout(STOP_TIME, drained()), give_way);
         });
         // The connection to the collector lives on the runtime.
         shared.traces.stop();

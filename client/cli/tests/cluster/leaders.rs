@@ -228,7 +228,7 @@ fn graphs_leave_a_member_that_is_killed_stopped_or_drained_and_return() {
     let [one, other] = [1, 2].map(|next| (first + next) % 3);
     for (leaving, leave) in [
         (one, Member::kill as fn(&mut Member)),
-        (other, Member::stop),
+        (other, |member| drop(member.stop())),
     ] {
         led_by(&cluster, first, |counts| counts == [2, 2, 2]);
         // Idle groups have gone to sleep by then.

@@ -67,6 +67,8 @@ struct Running {
     grpc: String,
     bolt: String,
     http: String,
+    /// Ends with the process, and returns what it has logged since it listened.
+    log: thread::JoinHandle<Vec<String>>,
 }
 
 impl Member {
@@ -117,12 +119,14 @@ impl Member {
             clippy::print_stderr,
             reason = "the test harness keeps only what the macro prints"
         )]
-        thread::spawn(move || lines.for_each(|line| eprintln!("{name}: {line}")));
+        let log =
+            thread::spawn(move || lines.inspect(|line| eprintln!("{name}: {line}")).collect());
         self.running = Some(Running {
             child,
             grpc,
             bolt,
             http,
+            log,
         });
     }
 
@@ -150,11 +154,12 @@ impl Member {
         done.expect("it is signalled");
     }
 
-    /// Ends it in good order, so that it has all that it applied when it starts again.
-    fn stop(&mut self) {
+    /// Ends it in good order, so that it has all that it applied when it starts again. Returns its log.
+    fn stop(&mut self) -> Vec<String> {
         let mut running = self.running.take().expect("it runs");
         interrupt(&running.child);
         assert!(running.child.wait().expect("it ends").success());
+        running.log.join().expect("it is read")
     }
 
     fn kill(&mut self) {

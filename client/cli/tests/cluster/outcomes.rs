@@ -126,3 +126,23 @@ async fn a_client_of_grpc_is_told_whether_its_commit_took_place() {
     alone.expect("it is written");
     assert_eq!(count_under(&cluster, leader), "n\n2\n");
 }
+
+/// The open transaction keeps the leader from ending for some seconds.
+#[test]
+fn a_leader_that_is_stopped_hands_over_while_it_waits_for_its_clients() {
+    let mut cluster = Cluster::of_three();
+    let leader = cluster.leader(0);
+    let _open = begun(&cluster, leader, None);
+    let log = cluster.members[leader].stop();
+    let serving = log
+        .iter()
+        .take_while(|line| !line.contains("making everything durable"));
+    let last_change = serving
+        .filter(|line| line.contains("leads the cluster"))
+        .last();
+    assert!(
+        last_change.is_some_and(|line| line.contains("another member")),
+        "{log:#?}"
+    );
+    cluster.query((leader + 1) % 3, "CREATE (:N)").success();
+}

@@ -276,11 +276,14 @@ enum Method {
     /// What there was, or is, in a graph.
     Time,
     Schema,
-    /// What is about one job.
+    /// What reads about one job.
     Job,
+    CancelJob,
     /// The list of jobs, of one graph or of all.
     Jobs,
-    /// What is about graphs and users.
+    /// A list of graphs, users, roles, keys or tenants.
+    List,
+    /// What changes these.
     Other,
 }
 
@@ -298,8 +301,10 @@ impl Method {
             ("Psi", _) => Self::Intersect,
             ("Time", _) => Self::Time,
             ("Schema", _) => Self::Schema,
-            ("Jobs", "GetJob" | "FollowJob" | "CancelJob") => Self::Job,
+            ("Jobs", "GetJob" | "FollowJob") => Self::Job,
+            ("Jobs", "CancelJob") => Self::CancelJob,
             ("Jobs", "ListJobs") => Self::Jobs,
+            (_, method) if method.starts_with("List") => Self::List,
             _ => Self::Other,
         })
     }
@@ -382,7 +387,7 @@ impl Method {
                     graph
                 }
             }
-            Self::Job => {
+            Self::Job | Self::CancelJob => {
                 let id = AboutId::decode(message).ok()?.id;
                 JobId::parse(&id).map_or("system", |id| id.graph).to_owned()
             }
@@ -476,7 +481,7 @@ impl Method {
                     AtStake::commit(cluster, api::tag_of(&commit.transaction_id)),
                 )
             }
-            Self::Job | Self::Other => (None, AtStake::Untagged),
+            Self::CancelJob | Self::Other => (None, AtStake::Untagged),
             // An import or a run that is begun again goes on.
             Self::Import | Self::Intersect => (None, AtStake::Repeatable),
             _ => (None, AtStake::Nothing),
