@@ -140,7 +140,7 @@ pub fn run(settings: &Settings) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let database = Database::open(&folder.path().join("data"), OpenOptions::creating())?;
     let directory = Arc::new(Directory::open(Arc::clone(&database))?);
-    let authenticator = Arc::new(Authenticator::new(Arc::clone(&directory))?);
+    let authenticator = Arc::new(Authenticator::new(Arc::clone(&directory)));
     procedures(&authenticator)
         .into_iter()
         .for_each(|procedure| database.engine().register_procedure(procedure));

@@ -318,7 +318,7 @@ fn users(
     // A wrong file is refused before the first user is created, so that the place of the password is always told.
     let issuers = issuers.map(read_issuers).transpose()?;
     let directory = Arc::new(Directory::open(Arc::clone(database))?);
-    let mut authenticator = Authenticator::new(Arc::clone(&directory))?;
+    let mut authenticator = Authenticator::new(Arc::clone(&directory));
     if let Some(issuers) = issuers {
         authenticator = authenticator.with_issuers(issuers)?;
     }

@@ -9,7 +9,9 @@ use retrograph_server::DatabaseError;
 
 use crate::failures::FailedLogins;
 use crate::failures::FailureLog;
+use crate::password::PasswordError;
 use crate::permits::{Permit, Permits};
+use crate::recent_logins::RecentLogins;
 use crate::throttle::Throttle;
 use crate::token::Tokens;
 use crate::{
@@ -72,26 +74,23 @@ pub struct Authenticator {
     directory: Arc<Directory>,
     throttle: Throttle,
     hashing: Permits,
-    /// Checked where there is no such user, so that this takes as long as a wrong password.
-    decoy: String,
+    recent: RecentLogins,
     failures: FailureLog,
     tokens: Tokens,
 }
 
 impl Authenticator {
     /// Recognises the users of a directory.
-    ///
-    /// # Errors
-    /// If nothing can be hashed.
-    pub fn new(directory: Arc<Directory>) -> Result<Self, DirectoryError> {
-        Ok(Self {
+    #[must_use]
+    pub fn new(directory: Arc<Directory>) -> Self {
+        Self {
             directory,
             throttle: Throttle::default(),
             hashing: Permits::new(HASHING_MAX, WAITING_MAX),
-            decoy: password::hash(&"nobody's password".into())?,
+            recent: RecentLogins::default(),
             failures: FailureLog::new(Instant::now()),
             tokens: Tokens::default(),
-        })
+        }
     }
 
     /// Recognises the tokens of issuers too.
@@ -208,11 +207,29 @@ impl Authenticator {
         let snapshot = self.directory.snapshot()?;
         let user = snapshot.users.get(name).filter(|user| !user.is_suspended);
         let stored = user.and_then(|user| user.password.as_deref());
-        let is_right = password::verify(secret, stored.unwrap_or(&self.decoy))
+        let is_right = self
+            .is_password(secret, stored)
             .map_err(DirectoryError::from)?;
         Ok(user
-            .filter(|_| is_right && stored.is_some())
+            .filter(|_| is_right)
             .map(|user| snapshot.principal(user, None)))
+    }
+
+    /// Whether a secret is the password of a stored hash. Only the holder of a [turn](Self::turn_to_hash) may ask, so that the recent
+    /// logins make guessing no faster.
+    fn is_password(&self, secret: &Secret, stored: Option<&str>) -> Result<bool, PasswordError> {
+        let Some(stored) = stored else {
+            // An unknown user takes as long as a wrong password.
+            return password::verify(secret, &password::decoy()).map(|_| false);
+        };
+        if self.recent.has(secret, stored, Instant::now()) {
+            return Ok(true);
+        }
+        let is_right = password::verify(secret, stored)?;
+        if is_right {
+            self.recent.add(secret, stored, Instant::now());
+        }
+        Ok(is_right)
     }
 
     /// Waits until a password of a user may be looked at; how long to stay away if it may not.
@@ -413,7 +430,7 @@ mod tests {
             .create_user("root", "robot", None, false)
             .expect("made");
         Case {
-            authenticator: Authenticator::new(Arc::new(directory)).expect("an authenticator"),
+            authenticator: Authenticator::new(Arc::new(directory)),
             _place: place,
         }
     }

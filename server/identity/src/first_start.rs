@@ -175,7 +175,7 @@ mod tests {
         }
         assert_eq!(ensure_admin(&directory, place.path()).expect("read"), None);
         let credentials = read_credential(place.path()).expect("read").expect("there");
-        let authenticator = Authenticator::new(directory).expect("an authenticator");
+        let authenticator = Authenticator::new(directory);
         let admin = authenticator
             .authenticate(&credentials, None, SystemTime(1))
             .expect("recognised");

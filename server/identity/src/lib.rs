@@ -29,6 +29,7 @@ pub mod period;
 mod permits;
 mod principal;
 mod procedures;
+mod recent_logins;
 mod recovery;
 mod restrictions;
 mod role;

@@ -66,6 +66,15 @@ pub fn hash(password: &Secret) -> Result<String, PasswordError> {
         .map_err(|error| PasswordError::Hash(error.to_string()))
 }
 
+/// A hash of zeros with a salt of zeros, which takes as long to verify as any other.
+pub(crate) fn decoy() -> String {
+    format!(
+        "$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p={LANES}${}${}",
+        "A".repeat(22),
+        "A".repeat(43)
+    )
+}
+
 /// Whether a password is the one that was hashed. As costly as hashing, except for what can be no
 /// password.
 pub fn verify(password: &Secret, stored: &str) -> Result<bool, PasswordError> {
@@ -100,6 +109,8 @@ mod tests {
         assert!(!verify(&"correct horsf".into(), &stored).expect("readable"));
         assert!(!verify(&"x".repeat(5_000).into(), &stored).expect("readable"));
         assert!(verify(&password, "$argon2id$nothing").is_err());
+        assert!(!verify(&password, &decoy()).expect("readable"));
+        assert_eq!(decoy().len(), stored.len());
     }
 
     #[test]

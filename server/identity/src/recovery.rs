@@ -103,7 +103,7 @@ mod tests {
         let data = place.path();
         let database = Database::open(data, OpenOptions::creating()).expect("opened");
         let directory = Arc::new(Directory::open(database).expect("a directory"));
-        let authenticator = Authenticator::new(Arc::clone(&directory)).expect("an authenticator");
+        let authenticator = Authenticator::new(Arc::clone(&directory));
         let logs_in = |credentials: &Credentials| {
             let found = authenticator.authenticate(credentials, None, SystemTime(1));
             found.is_ok_and(|principal| principal.is_operator)

@@ -73,7 +73,7 @@ fn case(authority: &Authority, is_required: bool, user: UserName) -> Case {
         let directory = Arc::new(Directory::open(Arc::clone(database)).unwrap());
         directory.create_user("test", "ana", None, false).unwrap();
         directory.assign("test", "ana", "reader").unwrap();
-        let authenticator = Authenticator::new(Arc::clone(&directory)).unwrap();
+        let authenticator = Authenticator::new(Arc::clone(&directory));
         options.access = Access::Users(Arc::new(authenticator));
         options.tls = Some(files);
         options.client_certificates = Some(ClientCertificates {

@@ -44,7 +44,7 @@ fn server(change: impl FnOnce(&mut retrograph_net::Options)) -> Fixture {
                 .unwrap();
             directory.assign("test", user, role).unwrap();
         }
-        let authenticator = Arc::new(Authenticator::new(directory).unwrap());
+        let authenticator = Arc::new(Authenticator::new(directory));
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }

@@ -59,7 +59,7 @@ fn case() -> Case {
         let directory = Arc::new(Directory::open(Arc::clone(database)).unwrap());
         directory.create_user("test", "ana", None, false).unwrap();
         directory.assign("test", "ana", "reader").unwrap();
-        let authenticator = Authenticator::new(Arc::clone(&directory)).unwrap();
+        let authenticator = Authenticator::new(Arc::clone(&directory));
         let authenticator = authenticator.with_issuers(read_issuers(&issuers).unwrap());
         options.access = Access::Users(Arc::new(authenticator.unwrap()));
         known = Some(directory);

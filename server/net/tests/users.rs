@@ -591,7 +591,7 @@ fn auditors_read_who_tried_and_who_changed_what() {
         .create_user("test", "eve", Some(&PASSWORD.into()), false)
         .unwrap();
     directory.assign("test", "eve", "auditor").unwrap();
-    let authenticator = Authenticator::new(Arc::clone(&directory)).unwrap();
+    let authenticator = Authenticator::new(Arc::clone(&directory));
     let credentials = Credentials::Basic {
         user: "reader".to_owned(),
         secret: "a guess".into(),

@@ -122,7 +122,7 @@ impl Site {
             .map_err(|error| chain(&error))
         };
         let directory = Arc::new(Directory::open(Arc::clone(&database)).unwrap());
-        let authenticator = Arc::new(Authenticator::new(directory).unwrap());
+        let authenticator = Arc::new(Authenticator::new(directory));
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }

@@ -79,9 +79,7 @@ impl Sandbox {
 
     fn around(database: Arc<Database>, name: &str, folder: TempDir) -> Result<Self, Failure> {
         let directory = Arc::new(Directory::open(Arc::clone(&database))?);
-        let authenticator =
-            Authenticator::new(directory).map_err(|error| Failure::new(chain(&error)))?;
-        let authenticator = Arc::new(authenticator);
+        let authenticator = Arc::new(Authenticator::new(directory));
         for procedure in procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }

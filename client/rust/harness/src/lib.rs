@@ -59,7 +59,7 @@ impl Running {
         let retrograph_identity::Credentials::Basic { user, secret } = credential else {
             return Err("the administrator has a password".into());
         };
-        let authenticator = Arc::new(Authenticator::new(users)?);
+        let authenticator = Arc::new(Authenticator::new(users));
         for procedure in procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }

@@ -67,7 +67,7 @@ impl Site {
         let database =
             Database::open(&folder.path().join("data"), OpenOptions::creating()).unwrap();
         let directory = Arc::new(Directory::open(Arc::clone(&database)).unwrap());
-        let authenticator = Arc::new(Authenticator::new(directory).unwrap());
+        let authenticator = Arc::new(Authenticator::new(directory));
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }

@@ -25,9 +25,9 @@ impl Site {
         let folder = TempDir::new().unwrap();
         let database =
             Database::open(&folder.path().join("data"), OpenOptions::creating()).unwrap();
-        let authenticator = Arc::new(
-            Authenticator::new(Arc::new(Directory::open(Arc::clone(&database)).unwrap())).unwrap(),
-        );
+        let authenticator = Arc::new(Authenticator::new(Arc::new(
+            Directory::open(Arc::clone(&database)).unwrap(),
+        )));
         for procedure in retrograph_identity::procedures(&authenticator) {
             database.engine().register_procedure(procedure);
         }
