@@ -62,14 +62,19 @@ impl Trial {
         let mut failures = 0;
         for (name, script) in scripts {
             let begun = Instant::now();
-            let Some(failed) = self.attempt(script)? else {
-                let (steps, members, seconds) = (
-                    script.steps.len(),
-                    script.members,
-                    begun.elapsed().as_secs(),
-                );
-                println!("{name}: held in {seconds} s (steps: {steps}, members: {members})");
-                continue;
+            let failed = match self.attempt(script)? {
+                Err(failed) => failed,
+                Ok(outage) => {
+                    let (steps, members, seconds) = (
+                        script.steps.len(),
+                        script.members,
+                        begun.elapsed().as_secs(),
+                    );
+                    println!(
+                        "{name}: held in {seconds} s (steps: {steps}, members: {members}, longest outage: {outage:.1?})"
+                    );
+                    continue;
+                }
             };
             failures += 1;
             let Failed {
@@ -94,7 +99,8 @@ impl Trial {
         Ok(failures == 0)
     }
 
-    fn attempt(&self, script: &Script) -> Result<Option<Failed>> {
+    /// Runs a script once. If all invariants hold, returns the longest time for which a graph took no write.
+    fn attempt(&self, script: &Script) -> Result<Result<Duration, Failed>> {
         let folder = tempfile::Builder::new()
             .prefix("retrograph-features-")
             .tempdir()?;
@@ -104,15 +110,17 @@ impl Trial {
                 begun += 1;
                 world.take(*step)?;
             }
-            world.finish()
+            world
+                .finish()
+                .map(|()| world.nemesis.weather.longest_outage())
         });
         let script = Script {
             steps: script.steps[..begun].to_vec(),
             ..*script
         };
         match outcome.map_err(anyhow::Error::downcast) {
-            Ok(()) => Ok(None),
-            Err(Ok(broken)) => Ok(Some(Failed {
+            Ok(outage) => Ok(Ok(outage)),
+            Err(Ok(broken)) => Ok(Err(Failed {
                 broken,
                 script,
                 folder,
@@ -132,6 +140,7 @@ impl Trial {
             |shorter| {
                 let failed = self
                     .attempt(shorter)?
+                    .err()
                     .filter(|it| it.broken.invariant == broken.invariant);
                 Ok(failed.map(|failed| failed.script))
             },

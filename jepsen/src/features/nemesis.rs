@@ -51,6 +51,7 @@ struct State {
     /// Until when errors may have a passing cause.
     disturbed_until: Option<Instant>,
     tickers: Vec<Weak<Mutex<Ticks>>>,
+    longest_outage: Duration,
 }
 
 impl Weather {
@@ -69,6 +70,16 @@ impl Weather {
     /// Notes something that may be the cause of errors for some time, and in its aftermath.
     pub(super) fn disturb(&self, time: Duration) {
         self.0.lock().disturbed_until = Some(Instant::now() + time + AFTERMATH);
+    }
+
+    /// Notes for how long a graph has taken no write although it had a majority.
+    pub(super) fn note_outage(&self, outage: Duration) {
+        let mut state = self.0.lock();
+        state.longest_outage = state.longest_outage.max(outage);
+    }
+
+    pub(super) fn longest_outage(&self) -> Duration {
+        self.0.lock().longest_outage
     }
 
     pub(super) fn watch(&self, ticks: &Arc<Mutex<Ticks>>) {

@@ -118,7 +118,9 @@ impl Script {
         let mut all = Vec::from_iter(all.flat_map(|it| std::iter::repeat_n(*it, it.times())));
         all.shuffle(&mut dice);
         // The faults are spread evenly, so that few of them wait.
-        let (faults, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.is_fault());
+        let (mut faults, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.is_fault());
+        // A cut link needs a delegated graph. After other faults it may take a minute until there is one again.
+        faults.sort_by_key(|fault| *fault != Operation::CutLink);
         let stretches = others.chunks(others.len().div_ceil(faults.len() + 1));
         let mut faults = faults.into_iter();
         let all = Vec::from_iter(

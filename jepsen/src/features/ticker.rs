@@ -1,4 +1,6 @@
 //! A client that commits to one graph all the time. Its commits show what is lost, and how long the graph took no write.
+//!
+//! The client has a thread for each member, so that a member which keeps one commit waiting is not taken for an outage of the graph.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,15 +10,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use parking_lot::Mutex;
-use retrograph_bolt::message::request::{AuthToken, Mode};
 
 use super::client::{Request, Verdict};
 use super::invariant::{Invariant, require};
 use super::nemesis::Weather;
-use super::site::Site;
+use super::site::{PAUSE, Site};
 use crate::cluster::session::Protocol;
-
-const PERIOD: Duration = Duration::from_millis(400);
 
 /// A member that is silent for this long is given up, as a driver would.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -32,11 +31,13 @@ pub(super) struct Ticks {
     refused: BTreeSet<i64>,
     /// When the last acknowledged one was sent.
     pub last_sent: Option<Instant>,
+    /// When the first one after that was sent, unless the graph has had no majority since.
+    waits_since: Option<Instant>,
     /// The first thing that went wrong.
     pub trouble: Option<anyhow::Error>,
-    /// Whether it is to send no more for now, and whether a commit is under way.
+    /// Whether it is to send no more for now, and how many commits are under way.
     pub is_resting: bool,
-    is_sending: bool,
+    under_way: usize,
     /// Whether the graph is being dropped, so that errors are expected.
     pub is_closing: bool,
 }
@@ -46,52 +47,55 @@ pub(super) struct Ticker {
     id: i64,
     pub ticks: Arc<Mutex<Ticks>>,
     is_over: Arc<AtomicBool>,
-    thread: Option<JoinHandle<()>>,
+    threads: Vec<JoinHandle<()>>,
 }
 
 impl Ticker {
-    /// Starts one whose ticks have an id.
+    /// Starts one whose ticks have an id, and follow each other after a period.
     pub(super) fn start(
         id: i64,
-        graph: &str,
-        user: &AuthToken,
+        period: Duration,
+        request: &Request,
         site: &Arc<Site>,
         weather: &Arc<Weather>,
     ) -> Self {
         let (ticks, is_over) = (Arc::<Mutex<Ticks>>::default(), Arc::<AtomicBool>::default());
         weather.watch(&ticks);
-        let request = Request::new(user, Mode::Write, graph, "");
-        let shared = (
-            Arc::clone(site),
-            Arc::clone(weather),
-            Arc::clone(&ticks),
-            Arc::clone(&is_over),
-        );
-        let thread = thread::spawn(move || {
-            let (site, weather, ticks, is_over) = shared;
-            let mut since = Instant::now();
-            for number in (0..).take_while(|_| !is_over.load(Ordering::Relaxed)) {
-                let request = Request {
-                    text: format!("CREATE (:Tick {{by: {id}, n: {number}}})"),
-                    ..request.clone()
-                };
-                tick(&request, number, &mut since, (&site, &weather), &ticks);
-                thread::sleep(PERIOD);
-            }
-        });
+        let members = site.members.len();
+        let start = |place: usize| {
+            let (site, weather, ticks, is_over) = (
+                Arc::clone(site),
+                Arc::clone(weather),
+                Arc::clone(&ticks),
+                Arc::clone(&is_over),
+            );
+            let mut request = request.clone();
+            thread::spawn(move || {
+                thread::park_timeout(period * place as u32);
+                for number in (place as i64..)
+                    .step_by(members)
+                    .take_while(|_| !is_over.load(Ordering::Relaxed))
+                {
+                    request.text = format!("CREATE (:Tick {{by: {id}, n: {number}}})");
+                    tick(&request, number, place, (&site, &weather), &ticks);
+                    thread::park_timeout(period * members as u32);
+                }
+            })
+        };
+        let threads = (0..members).map(start).collect();
         Self {
             id,
             ticks,
             is_over,
-            thread: Some(thread),
+            threads,
         }
     }
 
     /// Has it send nothing from now on, or go on.
     pub(super) fn rest(&self, is_resting: bool) {
         self.ticks.lock().is_resting = is_resting;
-        while is_resting && self.ticks.lock().is_sending {
-            thread::sleep(PERIOD / 10);
+        while is_resting && self.ticks.lock().under_way > 0 {
+            thread::sleep(PAUSE / 4);
         }
     }
 
@@ -141,8 +145,11 @@ impl Ticker {
     /// Waits until it has ended.
     pub(super) fn stop(&mut self) {
         self.is_over.store(true, Ordering::Relaxed);
-        // A panic has been printed.
-        let _ = self.thread.take().map(JoinHandle::join);
+        for thread in self.threads.drain(..) {
+            thread.thread().unpark();
+            // A panic has been printed.
+            let _ = thread.join();
+        }
     }
 }
 
@@ -152,11 +159,11 @@ impl Drop for Ticker {
     }
 }
 
-/// Sends one tick to a member of the majority. `since` is when the graph last took one, or last had no majority.
+/// Sends one tick to a member, if that belongs to the majority.
 fn tick(
     request: &Request,
     number: i64,
-    since: &mut Instant,
+    place: usize,
     (site, weather): (&Site, &Weather),
     ticks: &Mutex<Ticks>,
 ) {
@@ -164,41 +171,48 @@ fn tick(
     {
         let mut ticks = ticks.lock();
         if ticks.is_resting || majority.is_empty() {
-            *since = sent;
+            ticks.waits_since = None;
             return;
         }
-        ticks.is_sending = true;
+        if !majority.contains(&place) {
+            return;
+        }
+        ticks.waits_since.get_or_insert(sent);
+        ticks.under_way += 1;
     }
-    let place = majority[number as usize % majority.len()];
     let outcome = request.send(site, (place, Protocol::Bolt), PATIENCE);
     let (graph, mut ticks) = (request.graph(), ticks.lock());
-    ticks.is_sending = false;
-    let Err(failure) = outcome else {
-        ticks.acknowledged.push((number, site.now()));
-        (ticks.last_sent, *since) = (Some(sent), Instant::now());
-        return;
-    };
-    site.note(&format!(
-        "  tick {number} of {graph} at {}: {failure}",
-        place + 1
-    ));
-    if failure.verdict() != Verdict::Unknown {
-        ticks.refused.insert(number);
+    ticks.under_way -= 1;
+    let outage = ticks
+        .waits_since
+        .filter(|_| !weather.majority().is_empty() && !ticks.is_closing)
+        .map_or(Duration::ZERO, |since| since.elapsed());
+    weather.note_outage(outage);
+    let failure = outcome.err();
+    match &failure {
+        None => {
+            ticks.acknowledged.push((number, site.now()));
+            (ticks.last_sent, ticks.waits_since) = (ticks.last_sent.max(Some(sent)), None);
+        }
+        Some(failure) => {
+            site.note(&format!(
+                "  tick {number} of {graph} at {}: {failure}",
+                place + 1
+            ));
+            ticks
+                .refused
+                .extend((failure.verdict() != Verdict::Unknown).then_some(number));
+        }
     }
-    let trouble = if failure.verdict() == Verdict::Refused {
-        Invariant::Retry.broken(format!(
+    let trouble = match failure.filter(|it| it.verdict() == Verdict::Refused && !ticks.is_closing) {
+        Some(failure) => Invariant::Retry.broken(format!(
             "a write to `{graph}` at member {} got {failure}",
             place + 1
-        ))
-    } else if since.elapsed() > OUTAGE_MAX && !weather.majority().is_empty() {
-        Invariant::Availability.broken(format!(
-            "`{graph}` took no write for {:.1?}; the last error is {failure}",
-            since.elapsed()
-        ))
-    } else {
-        return;
+        )),
+        None if outage > OUTAGE_MAX => {
+            Invariant::Availability.broken(format!("`{graph}` took no write for {outage:.1?}"))
+        }
+        None => return,
     };
-    if !ticks.is_closing {
-        ticks.trouble.get_or_insert(trouble);
-    }
+    ticks.trouble.get_or_insert(trouble);
 }

@@ -35,6 +35,9 @@ pub(super) const THEIRS: usize = 3;
 const ANSWER_TIME: Duration = Duration::from_secs(6);
 const ADMINISTRATION_TIME: Duration = Duration::from_secs(30);
 
+/// How often each graph is written. All graphs together get enough commits for their leaders to be spread.
+const TICK_PERIOD: Duration = Duration::from_millis(350);
+
 /// The users besides `admin`, with their tenants and roles.
 const USERS: [(&str, &str, &str); 6] = [
     ("writer", "main", "editor"),
@@ -171,8 +174,13 @@ impl World {
             hold: None,
             ticker: Ticker::start(
                 self.next_id(),
-                name,
-                &self.user("admin"),
+                // The leader of the cluster delegates the busiest graph first.
+                if name == "apart" {
+                    TICK_PERIOD / 2
+                } else {
+                    TICK_PERIOD
+                },
+                &self.request("admin", Mode::Write, name, ""),
                 &self.site,
                 &self.nemesis.weather,
             ),

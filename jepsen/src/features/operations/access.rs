@@ -7,6 +7,7 @@ use rand::RngExt as _;
 use retrograph_bolt::message::request::Mode;
 use retrograph_bolt::value::Map;
 
+use super::copies::exists;
 use crate::cluster::session::{Failure, Session};
 use crate::features::client::{Answer, Request};
 use crate::features::invariant::{Invariant, require};
@@ -262,12 +263,9 @@ impl World {
         self.set(grant).map(drop)
     }
 
-    /// A user comes, reads, gets another name and leaves. No member may serve the user afterwards.
-    pub(super) fn change_users(&mut self) -> Result<()> {
-        let (name, renamed) = (
-            format!("visitor{}", self.next_id()),
-            format!("former{}", self.next_id()),
-        );
+    /// Has a new user read a graph. Returns the user's name and that request.
+    pub(super) fn admit_visitor(&mut self, at: usize) -> Result<(String, Request)> {
+        let name = format!("visitor{}", self.next_id());
         self.set(&format!(
             "CALL user.create('{name}', null, false, false, 'keep')"
         ))?;
@@ -275,11 +273,24 @@ impl World {
         let request = Request::new(
             &self.key_for(&name)?,
             Mode::Read,
-            "main",
+            &self.name(at),
             "MATCH (r:Root) RETURN r.stamp",
         );
         self.must_at(None, &request)?;
-        self.set(&format!("RENAME USER {name} IF EXISTS TO {renamed}"))?;
+        Ok((name, request))
+    }
+
+    /// Gives a user another name, and returns that.
+    pub(super) fn rename_user(&mut self, name: &str) -> Result<String> {
+        let renamed = format!("former{}", self.next_id());
+        self.set(&format!("RENAME USER {name} IF EXISTS TO {renamed}"))
+            .map(|_| renamed)
+    }
+
+    /// A user comes, reads, gets another name and leaves. No member may serve the user afterwards.
+    pub(super) fn change_users(&mut self) -> Result<()> {
+        let (name, request) = self.admit_visitor(MAIN)?;
+        let renamed = self.rename_user(&name)?;
         self.administer(&Task {
             graph: "system",
             statement: &format!("DROP USER {renamed}"),
@@ -303,6 +314,27 @@ impl World {
         self.must_at(None, &request)?;
         self.set("CALL tenant.grant('third', 'main', [])")?;
         self.check_refused(&request, "the end of the grant to the tenant")
+    }
+
+    /// Forks the graph of the other tenant for a moment. The fork has to belong to that tenant.
+    pub(super) fn fork_theirs(&mut self) -> Result<()> {
+        let name = format!("theirs{}", self.next_id());
+        let text = format!(
+            "MATCH (n:Note {{id: {}}}) RETURN n.name",
+            self.add_note(THEIRS)?
+        );
+        self.administer(&Task {
+            graph: "system",
+            statement: &format!("CALL graph.fork('theirs', '{name}')"),
+            command: &["graph", "fork", "theirs", &name],
+            is_done: &exists(&name, true),
+        })?;
+        self.check_refused(
+            &self.request("clerk", Mode::Read, &name, &text),
+            "the fork of another tenant's graph",
+        )?;
+        self.must_at(None, &self.request("guest", Mode::Read, &name, &text))?;
+        self.drop_named(&name)
     }
 
     /// That no member answers a request, and that those of the majority refuse it as one without a right.

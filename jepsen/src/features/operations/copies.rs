@@ -15,7 +15,7 @@ use crate::features::world::{MAIN, SHOP, THEIRS, Task, World};
 const GRAPHS_MAX: usize = 6;
 
 /// A query that says whether a graph exists, or does not.
-fn exists(name: &str, is_there: bool) -> String {
+pub(super) fn exists(name: &str, is_there: bool) -> String {
     format!("RETURN EXISTS {{ (:Graph {{name: '{name}'}}) }} = {is_there}")
 }
 
@@ -135,6 +135,15 @@ impl World {
         self.copy(Invariant::Restore, Self::restore).map(drop)
     }
 
+    pub(super) fn drop_named(&mut self, name: &str) -> Result<()> {
+        self.administer(&Task {
+            graph: "system",
+            statement: &format!("CALL graph.drop('{name}')"),
+            command: &["graph", "drop", name],
+            is_done: &exists(name, false),
+        })
+    }
+
     /// Drops a copy while it is written. Returns its model.
     fn drop_graph(&mut self, at: usize) -> Result<Graph> {
         let name = self.name(at);
@@ -144,24 +153,21 @@ impl World {
         }
         self.check()?;
         self.graphs[at].ticker.ticks.lock().is_closing = true;
-        self.administer(&Task {
-            graph: "system",
-            statement: &format!("CALL graph.drop('{name}')"),
-            command: &["graph", "drop", &name],
-            is_done: &exists(&name, false),
-        })?;
+        self.drop_named(&name)?;
         let mut dropped = self.graphs.remove(at);
         dropped.ticker.stop();
         self.open_notes.retain(|_, graph| *graph != name);
         Ok(dropped)
     }
 
-    /// Drops a graph, and gets all its commits back from the repository.
+    /// Drops a graph, and gets all its commits and its denials back from the repository.
     pub(super) fn drop_and_restore(&mut self) -> Result<()> {
         let at = match self.any(THEIRS + 1..self.graphs.len()) {
             Some(at) => at,
             None => self.fork()?,
         };
+        let note = self.add_note(at)?;
+        self.deny(note)?;
         let (dropped, name) = (self.drop_graph(at)?, format!("copy{}", self.next_id()));
         self.restore([&dropped.name, &name], None)?;
         let restored = self.add_copy(&dropped, &name, None, (Invariant::Restore, i64::MAX))?;

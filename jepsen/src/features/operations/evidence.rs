@@ -126,13 +126,15 @@ impl World {
         Ok(())
     }
 
-    /// Audits the time since the last audit, and an earlier period again.
+    /// Audits the time since the last audit, and an earlier period again. One user of the period gets another name afterwards.
     pub(super) fn audit(&mut self) -> Result<()> {
         self.any(self.evidence.audits.clone())
             .iter()
             .try_for_each(|audit| self.check_audit(audit))?;
         // A member that is cut off sends its receipts later.
         self.settle()?;
+        let graph = self.any([MAIN, SHOP]).unwrap_or_default();
+        let (visitor, _) = self.admit_visitor(graph)?;
         let (from, to) = (self.evidence.audited_until, self.site.now());
         thread::sleep(RECORDING_TIME);
         let [from_text, to_text] = [from, to].map(|it| {
@@ -140,7 +142,6 @@ impl World {
                 .unwrap_or_default()
                 .to_string()
         });
-        let graph = self.any([MAIN, SHOP]).unwrap_or_default();
         let arguments = [
             "audit",
             &self.name(graph),
@@ -156,7 +157,7 @@ impl World {
             .audits
             .push((arguments.map(str::to_owned).into(), report));
         self.evidence.audited_until = to;
-        Ok(())
+        self.rename_user(&visitor).map(drop)
     }
 
     fn check_audit(&mut self, (arguments, before): &(Vec<String>, String)) -> Result<()> {

@@ -2,7 +2,7 @@
 //! killed instead.
 
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use rand::RngExt as _;
@@ -15,6 +15,9 @@ use crate::features::world::{APART, World};
 
 /// A fault begins at most this long after its step, and so in the middle of another one.
 const DELAY_MAX: Duration = Duration::from_millis(600);
+
+/// A member gets graphs to lead ten seconds after it has become ready.
+const DELEGATION_TIME: Duration = Duration::from_secs(15);
 
 const LEADER: &str = "CALL cluster.members() YIELD id, role WHERE role = 'leader' RETURN id - 1";
 const LEADER_APART: &str =
@@ -71,8 +74,7 @@ impl World {
             return self.end_member("KILL");
         }
         self.settle()?;
-        let leader = self.read("system", LEADER)?.integer().rem_euclid(3) as usize;
-        let apart = self.read("system", LEADER_APART)?.integer().rem_euclid(3) as usize;
+        let [leader, apart] = self.await_delegation()?;
         let other = if apart == leader {
             (leader + self.dice.random_range(1..3)) % 3
         } else {
@@ -92,6 +94,20 @@ impl World {
                 cut(self)?;
                 self.deny(note)
             }
+        }
+    }
+
+    /// Waits some time for the graph `apart` to be delegated. Returns the leaders of the cluster and of that graph.
+    fn await_delegation(&mut self) -> Result<[usize; 2]> {
+        let (begun, dice) = (Instant::now(), self.dice.clone());
+        loop {
+            let leader = self.read("system", LEADER)?.integer().rem_euclid(3) as usize;
+            let apart = self.read("system", LEADER_APART)?.integer().rem_euclid(3) as usize;
+            if apart != leader || begun.elapsed() > DELEGATION_TIME {
+                self.dice = dice;
+                return Ok([leader, apart]);
+            }
+            thread::sleep(PAUSE * 5);
         }
     }
 

@@ -49,7 +49,7 @@ impl World {
                 self.revoke(at, |_| Ok(()))
             }
             Operation::Users => self.change_users(),
-            Operation::Tenants => self.share_graph(),
+            Operation::Tenants => self.share_graph().and_then(|()| self.fork_theirs()),
             Operation::Private => self.ask_privately(),
             Operation::Psi => self.intersect(),
             Operation::Receipt => self.take_receipt(),
