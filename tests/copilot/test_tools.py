@@ -276,7 +276,8 @@ async def check_no_administration(door: Door, statements: tuple[str, ...]) -> No
     """The command is started by the owner or an administrator, but its tools only read or edit their own graph."""
     program = door.program
     parameters = {"url": program.url("backups")}
-    state = "CALL graph.versions() YIELD version RETURN max(version) AS version"
+    # A server makes one commit by itself, when it first records its usage.
+    state = "CALL graph.commits() YIELD version, activity WHERE coalesce(activity, '') <> 'begin the usage record' RETURN max(version) AS version"
     before = program.rows("query system", state)
     for options, tool in (((), "read-cypher"), (("--write",), "read-cypher"), (("--write",), "write-cypher")):
         async with door.open(*options) as session:
