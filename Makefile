@@ -27,13 +27,15 @@ override COMPAT_DIR := $(call absolute,$(COMPAT_DIR))
 override FAULTS_DIR := $(call absolute,$(FAULTS_DIR))
 export TCK_DIR DATA_DIR COMPAT_DIR FAULTS_DIR
 WITH ?= present
-EVERY ?= 1
+EVERY ?= 10
+# The files of the console's tests that `make test` runs. The others take five times as long, and are part of `make test-long`.
+CONSOLE_TESTS ?= walk.test walk-units query-text query-values receipts-check
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit features duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate features jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow console-all copilot-all drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -159,11 +161,14 @@ drivers-cluster: test-programs #> Run that driver through a cluster whose leader
 drivers-others: test-programs #> Run the other drivers and tools of examples/ against a server and a cluster (DRIVERS selects some)
 	$(call pytest,tests/drivers -k "$(or $(DRIVERS),not python6)")
 
-.PHONY: console console-tests query-api query-api-neo4j
+.PHONY: console console-tests console-all query-api query-api-neo4j
 console: #> Build the console's files in server/console/dist, which the program embeds (takes Node.js)
 	scripts/console.sh build
 
 console-tests: test-programs #> Walk through the console with Playwright and Chromium
+	tests/console/test.sh $(TARGET)/debug/retrograph $(CONSOLE_TESTS)
+
+console-all: test-programs #> The same for every page of the console
 	tests/console/test.sh $(TARGET)/debug/retrograph
 
 query-api: test-programs #> Run a third-party client of the HTTP Query API against a server
@@ -228,9 +233,12 @@ governance: test-programs #> Mend drift by pull requests on Gitea, send reports 
 formats: test-programs #> Import Parquet, xlsx, GraphML, ZIP and JSON files that their usual libraries write
 	$(call pytest,tests/formats)
 
-.PHONY: copilot
-copilot: test-programs #> Check the citations for the film questions under DATA_DIR (EVERY=10 asks a tenth), materialised views of the films, and the MCP tools with the official SDK
+.PHONY: copilot copilot-all
+copilot: test-programs #> Check the citations for a tenth of the film questions under DATA_DIR (EVERY says which part), materialised views of the films, and the MCP tools with the official SDK
 	$(call pytest,tests/copilot --every=$(EVERY))
+
+copilot-all: test-programs #> Check the citations for all film questions
+	$(call pytest,tests/copilot/test_films.py --every=1)
 
 .PHONY: python-package
 python-package: test-programs #> Build the Python wheel, and run its tests and the notebook in an empty environment

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Runs the console's tests against a built program, in Chromium.
 #
-#   tests/console/test.sh PROGRAM
+#   tests/console/test.sh PROGRAM [NAME…]
 #
+# A name selects the test files whose names contain it.
 # As root on Debian, the script installs Chromium if it is missing. If a tool or a package cannot be had, it reports the
 # tests as skipped.
 set -euo pipefail
-[ $# -eq 1 ] || { echo "usage: $0 PROGRAM" >&2; exit 2; }
+[ $# -ge 1 ] || { echo "usage: $0 PROGRAM [NAME…]" >&2; exit 2; }
 [ -x "$1" ] || { echo "console tests: $1 is not a program. Build it with make build." >&2; exit 2; }
 program=$(realpath "$1")
 scripts=$(dirname "$(realpath "$0")")/../../scripts
@@ -36,4 +37,4 @@ if [ ! node_modules/.package-lock.json -nt package-lock.json ]; then
     skip "The console's packages cannot be installed." "Let npm reach its registry."
 fi
 
-RETROGRAPH=$program exec npm test
+RETROGRAPH=$program exec npm test -- "${@:2}"
