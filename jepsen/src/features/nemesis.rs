@@ -195,7 +195,18 @@ impl Hand {
             }
             Fault::Cut(victim, others) => {
                 others.iter().for_each(|other| site.cut(*victim, *other));
-                self.last();
+                let between =
+                    (0..members.len()).find(|place| place != victim && !others.contains(place));
+                thread::scope(|scope| {
+                    let lasting = scope.spawn(|| self.last());
+                    // A graph that is read does not sleep, so the leader of the cluster cannot simply take it over.
+                    while let Some(place) = between.filter(|_| !lasting.is_finished()) {
+                        for graph in ["shop", "apart"] {
+                            self.read(place, graph, "MATCH (r:Root) RETURN r.stamp");
+                        }
+                        thread::sleep(2 * PAUSE);
+                    }
+                });
                 site.heal();
             }
             Fault::FullDisk(victim) => {
@@ -243,7 +254,11 @@ impl Hand {
     }
 
     fn ask(&self, place: usize, text: &str) -> Option<Answer> {
-        let request = Request::new(&self.admin, Mode::Read, "system", text);
+        self.read(place, "system", text)
+    }
+
+    fn read(&self, place: usize, graph: &str, text: &str) -> Option<Answer> {
+        let request = Request::new(&self.admin, Mode::Read, graph, text);
         request
             .send(&self.site, (place, Protocol::Bolt), Duration::from_secs(3))
             .ok()

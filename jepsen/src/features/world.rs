@@ -379,7 +379,12 @@ impl World {
 
     /// Runs a statement of administration that can be repeated.
     pub(super) fn set(&mut self, text: &str) -> Result<Answer> {
-        self.must_at(None, &self.request("admin", Mode::Write, "system", text))
+        self.set_at(None, text)
+    }
+
+    /// The same at one member, or at any.
+    pub(super) fn set_at(&mut self, at: Option<usize>, text: &str) -> Result<Answer> {
+        self.must_at(at, &self.request("admin", Mode::Write, "system", text))
     }
 
     /// Whether the first value of a query is true.

@@ -153,15 +153,16 @@ impl World {
                 self.add_note(at)?
             }
         };
-        self.deny(id)
+        self.deny(id, None)
     }
 
     /// Denies a note to the clerk in the graph where it was written. That has to hide it at once, at all members and in all copies.
-    pub(super) fn deny(&mut self, id: i64) -> Result<()> {
+    /// The denial is sent to a member, or to any.
+    pub(super) fn deny(&mut self, id: i64, member: Option<usize>) -> Result<()> {
         let name = self.open_notes.remove(&id).unwrap_or_default();
         let condition = format!("resource has id && resource.id == {id}");
         let is_denial = self.dice.random();
-        self.set(&match is_denial {
+        self.set_at(member, &match is_denial {
             true => format!("DENY TRAVERSE ON GRAPH `{name}` FOR (n:Note) WHERE n.id = {id} TO clerk"),
             false => format!(
                 "CREATE POLICY note{id} IF NOT EXISTS ON GRAPH `{name}` AS '@properties(\"id: Long\") \
@@ -182,11 +183,11 @@ impl World {
     }
 
     /// Takes the writer's role away while a transaction of the writer is open at each member. None of them may commit, and no write that
-    /// begins afterwards. `meanwhile` is called when the transactions are open.
+    /// begins afterwards. `meanwhile` is called when the transactions are open, and may name the member that gets the revocation.
     pub(super) fn revoke(
         &mut self,
         at: usize,
-        meanwhile: impl FnOnce(&mut Self) -> Result<()>,
+        meanwhile: impl FnOnce(&mut Self) -> Result<Option<usize>>,
     ) -> Result<()> {
         let id = self.next_id();
         let (name, mut open) = (self.name(at), Vec::new());
@@ -228,8 +229,8 @@ impl World {
                 "ALTER USER writer SET STATUS ACTIVE",
             ],
         };
-        meanwhile(self)?;
-        self.set(revocation)?;
+        let member = meanwhile(self)?;
+        self.set_at(member, revocation)?;
         for mut session in open {
             let outcome = session.commit();
             self.site

@@ -167,7 +167,7 @@ impl World {
             None => self.fork()?,
         };
         let note = self.add_note(at)?;
-        self.deny(note)?;
+        self.deny(note, None)?;
         let (dropped, name) = (self.drop_graph(at)?, format!("copy{}", self.next_id()));
         self.restore([&dropped.name, &name], None)?;
         let restored = self.add_copy(&dropped, &name, None, (Invariant::Restore, i64::MAX))?;

@@ -11,7 +11,7 @@ use retrograph_bolt::message::request::Mode;
 use crate::features::invariant::Invariant;
 use crate::features::nemesis::Fault;
 use crate::features::site::PAUSE;
-use crate::features::world::{APART, World};
+use crate::features::world::{APART, SHOP, World};
 
 /// A fault begins at most this long after its step, and so in the middle of another one.
 const DELAY_MAX: Duration = Duration::from_millis(600);
@@ -20,8 +20,6 @@ const DELAY_MAX: Duration = Duration::from_millis(600);
 const DELEGATION_TIME: Duration = Duration::from_secs(15);
 
 const LEADER: &str = "CALL cluster.members() YIELD id, role WHERE role = 'leader' RETURN id - 1";
-const LEADER_APART: &str =
-    "CALL cluster.graphs() YIELD graph, leader WHERE graph = 'apart' RETURN leader - 1";
 
 impl World {
     /// Waits for the end of the last fault, and chooses the victim of the next: the leader of the cluster half of the time.
@@ -74,41 +72,46 @@ impl World {
             return self.end_member("KILL");
         }
         self.settle()?;
-        let [leader, apart] = self.await_delegation()?;
-        let other = if apart == leader {
-            (leader + self.dice.random_range(1..3)) % 3
-        } else {
-            apart
-        };
+        let leader = self.read("system", LEADER)?.integer().rem_euclid(3) as usize;
+        let any = (APART, (leader + self.dice.random_range(1..3)) % 3);
+        let (at, other) = self.await_delegation(leader)?.unwrap_or(any);
         let cut = |world: &mut Self| {
             world
                 .nemesis
                 .strike(Fault::Cut(other, vec![leader]), Duration::ZERO)?;
             thread::sleep(PAUSE);
-            Ok(())
+            Ok(Some(leader))
         };
         match self.dice.random() {
-            true => self.revoke(APART, cut),
+            true => self.revoke(at, cut),
             false => {
-                let note = self.add_note(APART)?;
-                cut(self)?;
-                self.deny(note)
+                let note = self.add_note(at)?;
+                let member = cut(self)?;
+                self.deny(note, member)
             }
         }
     }
 
-    /// Waits some time for the graph `apart` to be delegated. Returns the leaders of the cluster and of that graph.
-    fn await_delegation(&mut self) -> Result<[usize; 2]> {
-        let (begun, dice) = (Instant::now(), self.dice.clone());
-        loop {
-            let leader = self.read("system", LEADER)?.integer().rem_euclid(3) as usize;
-            let apart = self.read("system", LEADER_APART)?.integer().rem_euclid(3) as usize;
-            if apart != leader || begun.elapsed() > DELEGATION_TIME {
-                self.dice = dice;
-                return Ok([leader, apart]);
+    /// Waits some time until another member than the leader of the cluster leads a graph of the tenant `main`. Returns the place of that
+    /// graph, and the member.
+    fn await_delegation(&mut self, leader: usize) -> Result<Option<(usize, usize)>> {
+        let (begun, dice, mut found) = (Instant::now(), self.dice.clone(), None);
+        while found.is_none() && begun.elapsed() < DELEGATION_TIME {
+            thread::sleep(2 * PAUSE);
+            for at in [SHOP, APART] {
+                let name = &self.graphs[at].own_name;
+                let text = format!(
+                    "CALL cluster.graphs() YIELD graph, leader WHERE graph = '{name}' RETURN leader - 1"
+                );
+                let member = usize::try_from(self.read("system", &text)?.integer()).ok();
+                found = member
+                    .filter(|it| *it != leader)
+                    .map(|it| (at, it))
+                    .or(found);
             }
-            thread::sleep(PAUSE * 5);
         }
+        self.dice = dice;
+        Ok(found)
     }
 
     /// Takes the object stores from one member, or from all.

@@ -46,7 +46,7 @@ impl World {
             Operation::Probe => self.probe(),
             Operation::Revoke => {
                 let at = self.any_own_graph();
-                self.revoke(at, |_| Ok(()))
+                self.revoke(at, |_| Ok(None))
             }
             Operation::Users => self.change_users(),
             Operation::Tenants => self.share_graph().and_then(|()| self.fork_theirs()),
