@@ -73,6 +73,7 @@ fn is_same(then: &Json, now: &Json) -> bool {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn the_store_of_the_first_release_becomes_a_cluster_with_the_same_answers() {
     let stores = std::env::var_os("COMPAT_DIR").map_or_else(
         || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/compat"),

@@ -99,6 +99,7 @@ impl Shared {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn an_erasure_waits_for_a_hold_and_is_final_only_when_every_member_has_destroyed_the_key() {
     let mut shared = Shared::new(&["olga"]);
     let keys = format!(

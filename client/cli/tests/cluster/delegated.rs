@@ -37,6 +37,7 @@ fn delegated(cluster: &Cluster) -> (usize, [Delegated; 4]) {
 
 /// The leader of the graph is paused during each change, so that it gets the change and the write at once.
 #[test]
+#[ignore = "slow: make test-long"]
 fn no_write_follows_a_revocation_or_goes_by_an_old_alias() {
     let cluster = &with_six_graphs(Member::new());
     let (first, [one, other, ..]) = delegated(cluster);
@@ -101,6 +102,7 @@ fn no_write_follows_a_revocation_or_goes_by_an_old_alias() {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn a_dropped_graph_comes_back_whole_and_holds_jobs_and_releases_work() {
     let bucket = Bucket::new(None, "archive_interval = '5s'");
     let cluster = &with_six_graphs(bucket.member());
@@ -191,6 +193,7 @@ fn a_dropped_graph_comes_back_whole_and_holds_jobs_and_releases_work() {
 
 /// The leader of the cluster is paused, so the archive of `system` stays behind that of a graph.
 #[test]
+#[ignore = "slow: make test-long"]
 fn a_full_restore_has_no_data_that_is_newer_than_its_rights() {
     let bucket = Bucket::new(None, "");
     let cluster = &with_six_graphs(bucket.member());

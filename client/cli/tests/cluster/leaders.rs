@@ -83,6 +83,7 @@ fn writer_of(cluster: &Cluster, asked: usize, graph: &str) -> Option<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: make test-long"]
 async fn delegated_graphs_are_written_and_administered_through_any_member() {
     let cluster = &with_six_graphs(Member::new());
     let (spread, first) = (

@@ -41,6 +41,7 @@ async fn a_call_goes_on_beside_others_that_are_not_read() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-long"]
 async fn a_call_goes_on_beside_many_that_are_dropped() {
     let cluster = Cluster::of_three();
     let leader = cluster.leader(0);
