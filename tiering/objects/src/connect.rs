@@ -1,6 +1,7 @@
 //! Builds the client for a URL. No request is sent.
 
 use std::fs::DirBuilder;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
@@ -14,6 +15,21 @@ use url::Url;
 
 use crate::error::describe;
 use crate::{Credentials, ObjectError};
+
+/// The directory that a `file://` URL names, which need not exist. Links are resolved as far as it does.
+#[must_use]
+pub fn directory_of(url: &str) -> Option<PathBuf> {
+    let url = Url::parse(url).ok().filter(|url| url.scheme() == "file")?;
+    let path = url.to_file_path().ok()?;
+    path.ancestors().find_map(|known| {
+        Some(
+            known
+                .canonicalize()
+                .ok()?
+                .join(path.strip_prefix(known).ok()?),
+        )
+    })
+}
 
 /// The client for the objects below a URL. A directory is created if `creates` says so.
 pub(crate) fn connect(

@@ -8,6 +8,7 @@ mod credentials;
 mod error;
 mod store;
 
+pub use connect::directory_of;
 pub use credentials::Credentials;
 pub use error::ObjectError;
 pub use store::{Listed, Object, Objects};

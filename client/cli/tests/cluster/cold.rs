@@ -118,7 +118,13 @@ fn a_receipt_from_before_the_move_replays_from_s3() {
 #[test]
 fn periods_that_would_lose_history_by_mistake_are_refused_or_kept() {
     let (retrograph, _) = tiered();
+    let inside = format!(
+        "--hot 90d --store file://{}/data/cold",
+        retrograph.directory().display()
+    );
     for (arguments, code, reason) in [
+        (&*inside, 1, "outside the data directory"),
+        ("--hot 90d --store file://", 1, "a directory of its own"),
         ("--hot 90d --cold 7y", 2, "--store"),
         (
             "--hot 90d --cold 30d --store file:///nowhere",
@@ -433,4 +439,29 @@ fn a_server_that_holds_the_format_back_gets_no_store() {
     .failure(1);
     assert!(refusal.contains("needs format 8"), "{refusal}");
     assert_eq!(past(&member.retrograph, "g").success(), ANSWER);
+}
+
+#[test]
+fn the_move_of_a_graph_on_other_members_is_shown_and_its_former_store_is_not_forgotten() {
+    let (retrograph, bucket) = tiered();
+    let blocked = retrograph.file("blocked", "");
+    let mut first = Member::new();
+    first.retrograph = retrograph;
+    let cluster = Cluster::around(first);
+    let run = |line: &str| cluster.run(0, &line.split(' ').collect::<Vec<_>>());
+    run("cluster move-graph g 2 3").success();
+    run(&format!(
+        "retention set g --hot 90d --cold 100y --store file://{blocked}"
+    ))
+    .success();
+    eventually("the failure and the files to move are shown", || {
+        run("tier run g").failure(1);
+        let status = run("tier status --output csv").success();
+        (status.contains("cannot open") && !status.trim_end().ends_with(',')).then_some(())
+    });
+    let refusal = run(&format!("tier forget file://{}", bucket.display())).failure(1);
+    assert!(
+        refusal.contains("graph `g` still has cold files"),
+        "{refusal}"
+    );
 }

@@ -77,10 +77,14 @@ impl ColdStore {
                         )?;
                     }
                     Some(stored) => self.repair(&objects, file, stored)?,
-                    None if objects.size(&file.name)? == Some(file.bytes) => {}
                     None => {
+                        let state = match objects.size(&file.name)? {
+                            Some(bytes) if bytes == file.bytes => continue,
+                            Some(_) => "damaged",
+                            None => "missing",
+                        };
                         let problem =
-                            format!("is missing, and {} has no copy of it", copies.display());
+                            format!("is {state}, and {} has no copy of it", copies.display());
                         return Err(ColdError::Damaged {
                             file: file.url(),
                             problem,

@@ -15,7 +15,7 @@ use retrograph_server::{
     ColdPlace, ColdTierError, Database, DatabaseError, Field as _, FormerStore,
 };
 
-use super::holders::stores_of;
+use super::holders::{HOLDERS, names_in, stores_of, writer_of};
 use super::mover::{Moved, TierError, misplaced, possible};
 use super::service::Tiering;
 
@@ -89,7 +89,10 @@ pub(super) fn register(registry: &Registry<'_>, tiering: &Arc<Tiering>) {
     let description = "Declares that a former store is destroyed. The server no longer deletes files there, and no erasure waits for it.";
     let signature =
         Signature::new(Needs::ADMINISTER, "tier.forget", description).takes("url", Type::String);
-    registry.procedure(signature, UnderPolicy::Checked, forget);
+    let own = Arc::clone(tiering);
+    registry.procedure(signature, UnderPolicy::Checked, move |call| {
+        forget(call, &own)
+    });
 }
 
 type Rows = Vec<Vec<Value>>;
@@ -222,7 +225,37 @@ fn run(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
     ])
 }
 
-fn forget(call: Call<'_, '_>) -> Result<Rows, QueryError> {
+/// A graph that still has files in a store. Of a graph on other members only its list in the store tells, if the store can be read.
+fn user_of(
+    url: &Arc<str>,
+    database: &Database,
+    tiering: &Tiering,
+) -> Result<Option<Arc<str>>, TierError> {
+    let lists = tiering
+        .store
+        .objects(url, false)
+        .ok()
+        .and_then(|objects| names_in(&objects, HOLDERS).ok());
+    let (lists, timeline) = (lists.unwrap_or_default(), database.timeline());
+    let has_list = |group| {
+        lists
+            .iter()
+            .filter_map(|list| writer_of(list))
+            .any(|writer| (writer.0, writer.1) == (&*timeline, group))
+    };
+    for info in database.graphs()? {
+        let is_user = match database.graph(&info.name) {
+            Err(DatabaseError::Elsewhere { .. }) => has_list(info.group),
+            graph => stores_of(&*graph?).contains(url),
+        };
+        if is_user {
+            return Ok(Some(info.name));
+        }
+    }
+    Ok(None)
+}
+
+fn forget(call: Call<'_, '_>, tiering: &Tiering) -> Result<Rows, QueryError> {
     let (database, url) = (
         call.database,
         ColdPlace::at(name_in(call.arguments.values())).url,
@@ -234,14 +267,11 @@ fn forget(call: Call<'_, '_>) -> Result<Rows, QueryError> {
         )
         .into());
     };
-    for info in database.held_graphs().map_err(failed)? {
-        if stores_of(&*database.graph(&info.name).map_err(failed)?).contains(&url) {
-            let message = format!(
-                "graph `{}` still has cold files in that store; `retrograph tier files` lists them",
-                info.name
-            );
-            return Err(RuntimeError::argument(message).into());
-        }
+    if let Some(graph) = user_of(&url, database, tiering).map_err(failed)? {
+        let message = format!(
+            "graph `{graph}` still has cold files in that store; `retrograph tier files` lists them"
+        );
+        return Err(RuntimeError::argument(message).into());
     }
     let caller = call.context.caller;
     let by = CommitInfo {

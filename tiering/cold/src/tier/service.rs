@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::fs;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -51,7 +52,7 @@ fn is_recent(time: SystemTime) -> bool {
 
 /// The cold tier of one database.
 pub struct Tiering {
-    store: Arc<ColdStore>,
+    pub(super) store: Arc<ColdStore>,
     jobs: JobKind,
     /// By the group of the graph.
     pub(super) work: Mutex<HashMap<u64, Work>>,
@@ -259,9 +260,8 @@ impl Tiering {
                 }
             }
         }
-        let copies = database.path().join(COLD_FOLDER);
-        match copies.exists() && go_on() {
-            true => self.give_copies_back(database, &copies).inspect_err(|_| {
+        match go_on() {
+            true => self.give_copies_back(database).inspect_err(|_| {
                 self.store.move_failures.fetch_add(1, Ordering::Relaxed);
             }),
             false => Ok(()),
@@ -294,7 +294,16 @@ impl Tiering {
 
     /// A backup that is served has its own copies of its cold files. They are removed once the stores have all files, and hold
     /// them for this database.
-    fn give_copies_back(&self, database: &Database, copies: &Path) -> Result<(), TierError> {
+    fn give_copies_back(&self, database: &Database) -> Result<(), TierError> {
+        let copies = &database.path().join(COLD_FOLDER);
+        let failed = |source| TierError::Copies {
+            path: copies.clone(),
+            source,
+        };
+        let files = copies_in(copies).map_err(failed)?;
+        if files.is_empty() {
+            return Ok(());
+        }
         let _working = self.store.working.lock();
         for policy in policies(database)? {
             let graph = match database.graph(&policy.graph) {
@@ -307,11 +316,31 @@ impl Tiering {
             self.store
                 .adopt_files(&holder, copies, policy.store.as_ref())?;
         }
-        fs::remove_dir_all(copies).map_err(|source| TierError::Copies {
-            path: copies.to_owned(),
-            source,
-        })
+        files.iter().try_for_each(fs::remove_file).map_err(failed)?;
+        match fs::remove_dir(copies) {
+            Err(error) if error.kind() != ErrorKind::DirectoryNotEmpty => Err(failed(error)),
+            _ => Ok(()),
+        }
     }
+}
+
+/// The copies of cold files in a folder. An operator may have put other things there, such as a store, whose files are in subfolders.
+fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let mut paths = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
+    // The last of these is a copy whose writing was interrupted.
+    paths.retain(|path| {
+        path.is_file()
+            && path
+                .extension()
+                .is_some_and(|it| ["parquet", "enc", "new"].iter().any(|known| it == *known))
+    });
+    Ok(paths)
 }
 
 /// The policies of the graphs that may have cold files. A graph that was restored from another database has files and no store.
@@ -378,7 +407,7 @@ pub struct Feature {
 }
 
 impl Extension for Feature {
-    fn register(&self, registry: &mut Registry<'_>) -> std::io::Result<()> {
+    fn register(&self, registry: &mut Registry<'_>) -> io::Result<()> {
         let database = registry.database();
         let store = ColdStore::new(self.credentials.clone(), self.cache)
             .with_credentials_file(self.credentials_file.clone())
@@ -395,5 +424,25 @@ impl Extension for Feature {
             let done = tiering.round(database, &|| !round.is_stopping());
             done.map_err(|error| chain(&error))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_or_a_note_beside_the_copies_is_not_taken_for_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name| folder.path().join(name);
+        assert!(copies_in(&path("absent")).unwrap().is_empty());
+        fs::create_dir(path("graph")).unwrap();
+        for name in ["graph/0-3.parquet.enc", "notes.txt", "c0ffee.parquet.enc"] {
+            fs::write(path(name), "").unwrap();
+        }
+        assert_eq!(
+            copies_in(folder.path()).unwrap(),
+            [path("c0ffee.parquet.enc")]
+        );
     }
 }

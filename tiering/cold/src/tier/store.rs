@@ -16,7 +16,7 @@ use retrograph_errors::chain;
 use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{Graph, Reads};
-use retrograph_objects::{Credentials, ObjectError, Objects};
+use retrograph_objects::{Credentials, ObjectError, Objects, directory_of};
 use retrograph_server::{
     ColdPlace, ColdStatistics, ColdTier, ColdTierError, Database, Holder, Remainder,
 };
@@ -349,6 +349,17 @@ impl ColdTier for ColdStore {
     fn check(&self, place: &ColdPlace) -> Result<(), ColdTierError> {
         if place.is_of_members() {
             return Ok(());
+        }
+        let data = self
+            .copies
+            .as_deref()
+            .and_then(|copies| copies.parent()?.canonicalize().ok());
+        if let Some(directory) = directory_of(&place.url)
+            && (directory.parent().is_none()
+                || data.is_some_and(|data| directory.starts_with(data)))
+        {
+            let problem = "a cold store needs a directory of its own, outside the data directory; to keep the files there, use `--store members`";
+            return Err(ColdTierError::Store(problem.into()));
         }
         let checked = self
             .credentials()

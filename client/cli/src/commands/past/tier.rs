@@ -1,12 +1,16 @@
 //! `retrograph tier`: the cold history.
 
 use clap::Subcommand;
+use retrograph_engine::Output;
+use retrograph_graph::value::Value;
 
+use crate::conversation::Conversation;
 use crate::failure::Failure;
 use crate::options::ListingArguments;
+use crate::output::{Format, Printer};
 use crate::query::QueryArguments;
 use crate::remote::Place;
-use crate::{past, query};
+use crate::{past, query, terminal};
 
 /// `retrograph tier …`
 #[derive(Debug, Subcommand)]
@@ -56,10 +60,74 @@ impl TierAction {
     }
 }
 
+const STATUS_COLUMNS: [&str; 14] = [
+    "graph",
+    "hot",
+    "cold",
+    "store",
+    "hotVersion",
+    "hotSince",
+    "files",
+    "rows",
+    "bytes",
+    "movedRows",
+    "failure",
+    "region",
+    "isEncrypted",
+    "filesToMove",
+];
+
+fn status_rows(session: &dyn Conversation) -> Result<Vec<Vec<Value>>, Failure> {
+    let (text, mut rows) = (
+        format!("CALL tier.status() YIELD {}", STATUS_COLUMNS.join(", ")),
+        Vec::new(),
+    );
+    session.each_row(&text, "tier status", &mut |row| {
+        rows.push(row);
+        true
+    })?;
+    Ok(rows)
+}
+
+/// Prints the row of each graph as the graph's leader has it, because only that member knows how a move goes.
+fn status(place: &Place, output: Format) -> Result<(), Failure> {
+    let arguments = QueryArguments {
+        graph: Some("system".to_owned()),
+        only_looks: true,
+        ..QueryArguments::default()
+    };
+    let mut session = query::begin(place, &arguments)?;
+    let mut all = status_rows(&*session)?;
+    for row in &mut all {
+        let Some(Value::String(graph)) = row.first().cloned() else {
+            continue;
+        };
+        let known = session
+            .use_graph(&graph)
+            .and_then(|()| status_rows(&*session));
+        // A graph without a leader is listed with what the leader of the cluster knows.
+        if let Some(own) = known
+            .into_iter()
+            .flatten()
+            .find(|it| it.first() == row.first())
+        {
+            *row = own;
+        }
+    }
+    let mut out = terminal::results();
+    let mut printer = Printer::new(output, &mut out, terminal::width());
+    printer.head(&STATUS_COLUMNS);
+    for row in all {
+        printer.print(&Vec::from_iter(row.into_iter().map(Output::Value)));
+    }
+    printer.finish()?;
+    Ok(())
+}
+
 /// Shows or moves cold history.
 pub fn run(place: &Place, action: &TierAction) -> Result<(), Failure> {
     let (graph, text) = match action {
-        TierAction::Status(_) => ("system", "CALL tier.status()".to_owned()),
+        TierAction::Status(listing) => return status(place, listing.output),
         TierAction::Stores(_) => ("system", "CALL tier.formerStores()".to_owned()),
         TierAction::Forget { url, .. } => (
             "system",
