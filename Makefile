@@ -31,11 +31,11 @@ EVERY ?= 10
 # The files of the console's tests that `make test` runs. The others take five times as long, and are part of `make test-long`.
 CONSOLE_TESTS ?= walk.test walk-units query-text query-values receipts-check
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit features duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow console-all copilot-all drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow console-all copilot-all copies-cluster drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate features jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
@@ -200,9 +200,12 @@ custody: test-programs #> Open escrow with other libraries, and search all files
 jobs: test-programs #> Start a job of each kind on three members, and find and cancel it through another member
 	$(call pytest,tests/jobs)
 
-.PHONY: copies
+.PHONY: copies copies-cluster
 copies: test-programs #> Take every kind of record and every denial through forks, restores, releases, renames and drops
-	$(call pytest,tests/copies)
+	$(call pytest,tests/copies -k "not cluster")
+
+copies-cluster: test-programs #> The same on three members
+	$(call pytest,tests/copies -k cluster)
 
 .PHONY: audit
 audit: test-programs #> Grant each duty alone, change everything after an audited period, and look where secrets stay

@@ -20,8 +20,8 @@ logs=${CARGO_TARGET_DIR:-target}/suites
 compiling=(test-build test-programs lint-clippy minimal)
 static=(lint-format lint-python lint-console docs test-packages)
 # The longest come first, so that the lanes end at about the same time.
-sharing=(test-rust console-all governance spark query-api-neo4j features copies console-tests docs-commands compat formats alerts
-  copilot copilot-all audit jobs drivers-cluster feeds faults custody drivers duckdb gds psi gauntlet tck privacy receipts tiles query-api manifests)
+sharing=(test-rust console-all governance spark query-api-neo4j features copies-cluster console-tests docs-commands compat formats alerts
+  copies copilot copilot-all audit jobs drivers-cluster feeds faults custody drivers duckdb gds psi gauntlet tck privacy receipts tiles query-api manifests)
 
 is_among() { [[ " ${*:2} " == *" $1 "* ]]; }
 

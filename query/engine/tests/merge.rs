@@ -99,6 +99,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 16, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow: make test-long"]
     fn a_batch_is_merged_as_its_rows_are_in_turn(ends in vec((0..6, 0..6), 2..24)) {
         let rows = ends.iter().enumerate().map(|(at, (a, b))| format!("{{at: {at}, a: {a}, b: {b}}}"));
         let given = format!(

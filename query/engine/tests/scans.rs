@@ -223,6 +223,7 @@ fn ask(
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn shared_scans_give_the_rows_and_errors_of_one_thread_in_their_order() {
     let (alone, shared) = (sharing(1), sharing(4));
     let mut failures = 0;

@@ -153,6 +153,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "slow: make test-long"]
     fn every_version_stays_as_it_was_in_memory(
         steps in prop::collection::vec(step(), 1..120),
         segment_rows_min in 0_u32..4,

@@ -76,6 +76,7 @@ fn a_cancelled_backup_leaves_no_index_and_its_chunks_are_used() {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn a_prune_never_leaves_a_backup_without_its_chunks() {
     for grace in [Duration::ZERO, Duration::from_secs(3_600)] {
         let site = filled();

@@ -246,6 +246,7 @@ fn play(seed: u64, steps: u32, done: &mut BTreeSet<&'static str>) {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn no_held_version_is_lost_and_no_erased_value_returns() {
     let mut done = BTreeSet::new();
     (0..6).for_each(|seed| play(seed, 70, &mut done));

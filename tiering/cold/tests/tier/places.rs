@@ -81,6 +81,7 @@ fn plain_files_stay_readable_and_become_encrypted_by_keys_that_no_leaf_has() {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn files_move_to_the_members_and_to_another_store_and_leave_nothing_behind() {
     let mut tiered = Tiered::uncached();
     // One file takes several entries of the log.

@@ -117,6 +117,7 @@ fn move_some(random: &mut ChaCha8Rng, tiered: &Tiered) {
 }
 
 #[test]
+#[ignore = "slow: make test-long"]
 fn a_tiered_graph_answers_as_its_untiered_twin_does() {
     let (mut answered, mut merged, mut tables) = (0, 0, std::collections::BTreeSet::new());
     let seeds = std::env::var("TWIN_SEEDS").map_or(24, |seeds| seeds.parse().unwrap());
