@@ -92,11 +92,11 @@ fn status_rows(session: &dyn Conversation) -> Result<Vec<Vec<Value>>, Failure> {
 /// Prints the row of each graph as the graph's leader has it, because only that member knows how a move goes.
 fn status(place: &Place, output: Format) -> Result<(), Failure> {
     let arguments = QueryArguments {
-        graph: Some("system".to_owned()),
         only_looks: true,
         ..QueryArguments::default()
     };
     let mut session = query::begin(place, &arguments)?;
+    session.use_graph("system")?;
     let mut all = status_rows(&*session)?;
     for row in &mut all {
         let Some(Value::String(graph)) = row.first().cloned() else {
