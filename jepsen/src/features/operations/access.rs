@@ -77,6 +77,14 @@ impl World {
         Ok(())
     }
 
+    /// All members, of which one comes last. A leader that is cut off from another member keeps a request waiting, and by then the
+    /// other member has noticed the cut.
+    fn members_ending_with(&self, last: Option<usize>) -> Vec<usize> {
+        let mut places = Vec::from_iter(0..self.site.members.len());
+        places.sort_by_key(|place| Some(*place) == last);
+        places
+    }
+
     /// Tries a query as a user at a member, and searches the answer or the error.
     fn try_query(&mut self, user: &str, at: usize, text: &str, place: usize) -> Result<()> {
         let (name, is_of_past) = (self.name(at), !OF_PRESENT.contains(&text));
@@ -174,7 +182,7 @@ impl World {
             .filter(|at| self.graphs[*at].content.notes.contains(&id))
             .collect::<Vec<_>>()
         {
-            for place in 0..self.site.members.len() {
+            for place in self.members_ending_with(member) {
                 let text = self.any(OF_PRESENT.into_iter().take(2)).unwrap_or_default();
                 self.try_query("clerk", at, text, place)?;
             }
@@ -216,7 +224,7 @@ impl World {
                 .and_then(|()| session.continue_with(&late.text, Map::new()))
                 .is_ok()
             {
-                open.push(session);
+                open.push((place, session));
             }
         }
         let [revocation, grant] = match self.dice.random() {
@@ -231,7 +239,8 @@ impl World {
         };
         let member = meanwhile(self)?;
         self.set_at(member, revocation)?;
-        for mut session in open {
+        open.sort_by_key(|(place, _)| Some(*place) == member);
+        for (_, mut session) in open {
             let outcome = session.commit();
             self.site
                 .note(&format!("  the commit of an open transaction: {outcome:?}"));
@@ -241,7 +250,7 @@ impl World {
                 "a transaction on `{name}` has committed after `{revocation}`"
             );
         }
-        for place in 0..self.site.members.len() {
+        for place in self.members_ending_with(member) {
             let outcome = self.send_once(place, &late);
             require!(
                 Invariant::Revocation,
