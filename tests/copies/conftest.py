@@ -20,8 +20,6 @@ def shared_program(pytestconfig):
         settings = {
             "RETROGRAPH_BACKUP_KEY_FILE": str(program.folder / "backup.key"),
             "RETROGRAPH_REGION": REGION,
-            # A release needs one member to lead the cluster, the graph and its forks.
-            "RETROGRAPH_CLUSTER_BALANCE_LEADERS": "false",
         }
         yield dataclasses.replace(program, settings=settings)
 

@@ -45,9 +45,8 @@ def cluster(shared_program, bucket):
         "RETROGRAPH_BACKUP_BANDWIDTH": "1",
         "RETROGRAPH_BACKUP_KEY_FILE": str(folder / "backup.key"),
         "RETROGRAPH_COLD_CREDENTIALS_FILE": str(folder / "cold.env"),
-        # History moves only on request, and no graph changes its leader in the middle of a test.
+        # History moves only on request.
         "RETROGRAPH_COLD_INTERVAL": "24h",
-        "RETROGRAPH_CLUSTER_BALANCE_LEADERS": "false",
     }
     with Cluster(dataclasses.replace(shared_program, settings=settings)) as members:
         members.found()

@@ -234,7 +234,7 @@ settings! {
         /// Bolt drivers give a member up if it is silent for this long; a member that is busy sends signs of life. 0s: they wait.
         driver_timeout: Duration = "5s", from "0s" to "1h";
         /// Spread the leaders of graphs over the members. A member with `false` leads graphs only as the leader of the cluster, and then leads all.
-        balance_leaders: bool = "true";
+        balance_leaders: bool = "false";
     }
 
     /// What the server says of itself on standard error. Never what users write or send: no statements, no
