@@ -105,7 +105,7 @@ impl Trial {
             .prefix("retrograph-features-")
             .tempdir()?;
         let mut begun = 0;
-        let outcome = World::start(self, folder.path(), script.members).and_then(|mut world| {
+        let outcome = World::start(self, folder.path(), script).and_then(|mut world| {
             for step in &script.steps {
                 begun += 1;
                 world.take(*step)?;

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! members 3
+//! spread 1
 //! cut-link 2841
 //! revoke 977
 //! ```
@@ -106,11 +107,14 @@ impl fmt::Display for Step {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Script {
     pub(super) members: usize,
+    /// Whether the members spread the leaders of graphs.
+    pub(super) is_spread: bool,
     pub(super) steps: Vec<Step>,
 }
 
 impl Script {
-    /// The script of a seed, which has every operation. Every third seed runs on one server.
+    /// The script of a seed, which has every operation. Seeds take turns: one server, a cluster with spread leaders, and a cluster
+    /// with one leader.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
@@ -128,6 +132,7 @@ impl Script {
         );
         Self {
             members: if seed.is_multiple_of(3) { 1 } else { 3 },
+            is_spread: seed % 3 == 1,
             steps: all
                 .into_iter()
                 .chain(faults)
@@ -169,6 +174,9 @@ impl Script {
 impl fmt::Display for Script {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "members {}", self.members)?;
+        if self.is_spread {
+            writeln!(f, "spread 1")?;
+        }
         self.steps.iter().try_for_each(|step| writeln!(f, "{step}"))
     }
 }
@@ -179,6 +187,7 @@ impl FromStr for Script {
     fn from_str(text: &str) -> Result<Self> {
         let mut script = Self {
             members: 3,
+            is_spread: false,
             steps: Vec::new(),
         };
         for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -189,6 +198,7 @@ impl FromStr for Script {
                 .with_context(|| format!("`{line}` is not a name and a number up to 65535"))?
             {
                 ("members", count) => script.members = usize::from(count),
+                ("spread", number) => script.is_spread = number > 0,
                 (name, number) => {
                     let operation = Operation::from_str(name, false)
                         .map_err(|_| anyhow!("there is no operation `{name}`"))?;

@@ -16,9 +16,9 @@ use anyhow::{Context as _, Result, ensure};
 use parking_lot::Mutex;
 use retrograph_bolt::message::request::AuthToken;
 
-use super::Trial;
 use super::invariant::{Invariant, require};
 use super::relay::{Links, Relay};
+use super::{Script, Trial};
 use crate::cluster::preload::Preload;
 use crate::cluster::session::{Protocol, Session};
 use crate::fault;
@@ -99,6 +99,8 @@ pub(super) struct Site {
     program: PathBuf,
     pub folder: PathBuf,
     pub members: Vec<Member>,
+    /// Whether the members spread the leaders of graphs.
+    pub is_spread: bool,
     links: Arc<Links>,
     /// That of the commands.
     preload: Preload,
@@ -111,14 +113,15 @@ pub(super) struct Site {
 
 impl Site {
     /// Starts one server, or a cluster.
-    pub(super) fn start(trial: &Trial, folder: &Path, count: usize) -> Result<Self> {
-        let folder = folder.canonicalize()?;
+    pub(super) fn start(trial: &Trial, folder: &Path, script: &Script) -> Result<Self> {
+        let (folder, count) = (folder.canonicalize()?, script.members);
         let mut site = Self {
             program: trial
                 .program
                 .canonicalize()
                 .with_context(|| format!("there is no {}", trial.program.display()))?,
             members: Vec::new(),
+            is_spread: script.is_spread,
             links: Arc::default(),
             preload: Preload::new(&folder)?,
             ahead: AtomicI64::new(0),
@@ -216,6 +219,7 @@ impl Site {
             command.args([
                 "--cluster-listen",
                 &SocketAddr::new(member.ip, MEMBERS).to_string(),
+                &format!("--cluster-balance-leaders={}", self.is_spread),
             ]);
         }
         command.args([

@@ -13,7 +13,6 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use retrograph_bolt::message::request::{AuthToken, Mode};
 
-use super::Trial;
 use super::client::{Answer, Request, Verdict, login};
 use super::invariant::{Invariant, require};
 use super::model::{Content, Fates, Graph, TERMS};
@@ -22,6 +21,7 @@ use super::operations::{Evidence, Spending};
 use super::script::Step;
 use super::site::{Ended, PATIENCE, PAUSE, Site};
 use super::ticker::Ticker;
+use super::{Script, Trial};
 use crate::cluster::session::{Failure, Protocol};
 
 /// The places of the graphs that are never dropped. The second is used by an alias, and the last belongs to another tenant. The third
@@ -78,8 +78,8 @@ pub(super) struct World {
 
 impl World {
     /// Starts the servers, and gives them the users and the graphs with which every script begins.
-    pub(super) fn start(trial: &Trial, folder: &Path, members: usize) -> Result<Self> {
-        let site = Arc::new(Site::start(trial, folder, members)?);
+    pub(super) fn start(trial: &Trial, folder: &Path, script: &Script) -> Result<Self> {
+        let site = Arc::new(Site::start(trial, folder, script)?);
         let credential = fs::read_to_string(site.members[0].data().join("admin.credential"))?;
         let (name, password) = credential
             .trim()

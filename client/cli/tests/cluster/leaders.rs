@@ -13,7 +13,9 @@ use crate::cluster::{Cluster, Member, eventually, only, run};
 const GRAPHS: [&str; 6] = ["neo4j", "g1", "g2", "g3", "g4", "g5"];
 
 pub(super) fn with_six_graphs(mut first: Member) -> Cluster {
-    first.flags.push("--cluster-balance-leaders=true".to_owned());
+    first
+        .flags
+        .push("--cluster-balance-leaders=true".to_owned());
     let cluster = Cluster::around(first);
     for graph in &GRAPHS[1..] {
         cluster

@@ -96,7 +96,7 @@ impl World {
     /// graph, and the member.
     fn await_delegation(&mut self, leader: usize) -> Result<Option<(usize, usize)>> {
         let (begun, dice, mut found) = (Instant::now(), self.dice.clone(), None);
-        while found.is_none() && begun.elapsed() < DELEGATION_TIME {
+        while self.site.is_spread && found.is_none() && begun.elapsed() < DELEGATION_TIME {
             thread::sleep(2 * PAUSE);
             for at in [SHOP, APART] {
                 let name = &self.graphs[at].own_name;
