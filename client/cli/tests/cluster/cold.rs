@@ -284,6 +284,43 @@ fn cold_files_stay_in_the_regions_of_their_graph() {
 }
 
 #[test]
+fn a_restore_needs_neither_a_store_that_is_broken_nor_that_of_another_database() {
+    let (retrograph, bucket) = tiered();
+    command(&retrograph, "backup create folder").success();
+    let restore = |into: &Retrograph| {
+        let backup = retrograph.directory().join("folder");
+        command(into, &format!("restore {} g --into copy", backup.display())).success();
+        assert_eq!(past(into, "copy").success(), ANSWER);
+        assert!(
+            !command(into, "tier files copy")
+                .success()
+                .contains("bucket")
+        );
+    };
+    let lists = || fs::read_dir(bucket.join("holders")).unwrap().count();
+    let (other, before) = (Retrograph::empty(), lists());
+    command(&other, "graph create own").success();
+    restore(&other);
+    assert_eq!(lists(), before);
+
+    let away = retrograph.directory().join("away");
+    fs::rename(&bucket, &away).unwrap();
+    fs::write(&bucket, "").unwrap();
+    restore(&retrograph);
+    assert_eq!(past(&other, "copy").success(), ANSWER);
+
+    fs::remove_file(&bucket).unwrap();
+    fs::rename(&away, &bucket).unwrap();
+    command(&retrograph, "tier run copy").success();
+    let files = command(&retrograph, "tier files copy --output csv").success();
+    assert!(
+        files.lines().skip(1).all(|file| file.contains("bucket")),
+        "{files}"
+    );
+    assert_eq!(past(&retrograph, "copy").success(), ANSWER);
+}
+
+#[test]
 fn backups_have_their_own_copies_and_put_lost_files_back() {
     let (retrograph, bucket) = tiered();
     let repository = format!("file://{}/repository", retrograph.directory().display());

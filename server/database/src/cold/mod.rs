@@ -84,10 +84,11 @@ pub trait ColdTier: ColdReader {
     fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError>;
 
     /// Makes a new copy of a graph a holder of the files that it names, so that no other graph deletes them. Files that their
-    /// store lacks or may be deleting, and files outside of `place`, are written anew from the folder `copies`.
+    /// store lacks or may be deleting, and files outside of `place`, are written anew from the folder `copies`. If a store cannot be
+    /// written, the members keep those copies.
     ///
     /// # Errors
-    /// The store cannot be written, or a file is in neither place.
+    /// A file has no copy, and its store lacks it or cannot be written.
     fn adopt(
         &self,
         holder: &Holder,

@@ -19,7 +19,7 @@ use retrograph_graph::graph::Genesis;
 use retrograph_graph::ids::Version;
 use retrograph_graph::incarnation::{Cause, Kept, Wanted};
 use retrograph_graph::kv::StoreError;
-use retrograph_graph::rows::meta::{ALIAS_FORMAT, POLICY_FORMAT};
+use retrograph_graph::rows::meta::{ALIAS_FORMAT, COLD_KEY_FORMAT, POLICY_FORMAT};
 use retrograph_graph::rule::{RuleDefinition, RuleKind};
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitError, CommitInfo, Graph, GraphError, GraphRead, Isolation};
@@ -242,8 +242,10 @@ impl Database {
         }
         let place =
             ColdPlace::of(ColdPlace::PROPERTIES.map(|name| bequest.settings.property(name)));
-        // The stores of a graph from another database may be anywhere.
-        Ok(place.or_else(|| (!residency.is_empty()).then(|| ColdPlace::at(MEMBERS))))
+        // The stores of another database may be anywhere, and are not this one's to write. Before format 11 there is no other place.
+        let is_foreign =
+            matches!(origin, Origin::Foreign(_)) && self.system.graph().can_apply(COLD_KEY_FORMAT);
+        Ok(place.or_else(|| (is_foreign || !residency.is_empty()).then(|| ColdPlace::at(MEMBERS))))
     }
 
     /// Whether a commit of a graph is one of a group here, too, and with it all before it.

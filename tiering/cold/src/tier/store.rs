@@ -13,7 +13,9 @@ use foldhash::HashMap;
 use parking_lot::Mutex;
 use retrograph_admission::without_slot;
 use retrograph_errors::chain;
-use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles};
+use retrograph_graph::cold::{
+    Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles, MEMBERS,
+};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::{Graph, Reads};
 use retrograph_objects::{Credentials, ObjectError, Objects, directory_of};
@@ -26,6 +28,7 @@ use super::cache::Cache;
 use super::cipher::{content_bytes, content_of, stored_range};
 use super::decode::Layout;
 use super::footer::Malformed;
+use super::mover::TierError;
 
 /// The bounds of the cache of decoded footers and blocks.
 #[derive(Clone, Copy, Debug)]
@@ -380,8 +383,16 @@ impl ColdTier for ColdStore {
         copies: &Path,
         place: Option<&ColdPlace>,
     ) -> Result<(), ColdTierError> {
-        self.adopt_files(holder, copies, place)
-            .map_err(ColdTierError::from)
+        let adopted = match self.adopt_files(holder, copies, place) {
+            // The loss of a store is a reason for a restore. The files move back once the store can be used again.
+            Err(
+                error @ (TierError::Object(_) | TierError::Cold(ColdError::Unreachable { .. })),
+            ) if copies.is_dir() => self
+                .adopt_files(holder, copies, Some(&ColdPlace::at(MEMBERS)))
+                .or(Err(error)),
+            adopted => adopted,
+        };
+        Ok(adopted?)
     }
 
     fn scrub(
