@@ -142,16 +142,23 @@ fn replay_all(session: &dyn Conversation, output: Format) -> Result<(), Failure>
     let mut out = terminal::results();
     let mut printer = Printer::new(output, &mut out, terminal::width());
     printer.head(&["verdict", "receipts", "first", "reason"]);
-    let mut differs = false;
+    let has = |wanted: &str| {
+        found
+            .iter()
+            .any(|row| matches!(row.first(), Some(Value::String(verdict)) if &**verdict == wanted))
+    };
+    let (differs, has_failed) = (has("differs"), has("failed"));
     for row in found {
-        differs |= matches!(row.first(), Some(Value::String(verdict)) if &**verdict == "differs");
         printer.print(&row.into_iter().map(Output::Value).collect::<Vec<_>>());
     }
     printer.finish()?;
-    match differs {
-        false => Ok(()),
-        true => Err(Failure::new(
+    match (differs, has_failed) {
+        (true, _) => Err(Failure::new(
             "there are answers that their versions do not give",
         )),
+        (false, true) => Err(Failure::new(
+            "some receipts were not checked, because their replay has failed",
+        )),
+        (false, false) => Ok(()),
     }
 }

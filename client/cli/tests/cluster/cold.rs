@@ -321,6 +321,25 @@ fn a_restore_needs_neither_a_store_that_is_broken_nor_that_of_another_database()
 }
 
 #[test]
+fn a_replay_of_all_receipts_fails_if_one_cannot_be_checked() {
+    let (retrograph, bucket) = tiered();
+    retrograph
+        .run(&["query", "g", PAST, "--receipt", "r.cose"])
+        .success();
+    assert!(
+        command(&retrograph, "replay --all g")
+            .success()
+            .contains("identical")
+    );
+    fs::remove_dir_all(bucket).unwrap();
+    assert!(
+        command(&retrograph, "replay --all g")
+            .failure(1)
+            .contains("were not checked")
+    );
+}
+
+#[test]
 fn backups_have_their_own_copies_and_put_lost_files_back() {
     let (retrograph, bucket) = tiered();
     let repository = format!("file://{}/repository", retrograph.directory().display());

@@ -286,7 +286,8 @@ fn replay(database: &Arc<Database>) -> Procedure {
         database,
         ("graph.replay", Needs::READ),
         "Runs the query of a receipt again over the version that it read, and says whether the answer is `identical`, \
-         `differs`, is `not replayable`, `pruned`, `erased` or of `other semantics`. With `against`, a moment, `changes` has the rows that were removed \
+         `differs`, is `not replayable`, `pruned`, `erased` or of `other semantics`, has `no opening`, or has `failed`. \
+         With `against`, a moment, `changes` has the rows that were removed \
          and added by then. The `opening` is needed if the graph does not keep it. For who asked, and those who may audit.",
         &[("id", Type::String), ("options", Type::Map)],
         1,
@@ -361,6 +362,7 @@ fn replay(database: &Arc<Database>) -> Procedure {
                     let verdict = match error {
                         ReplayError::Pruned(_) => "pruned",
                         ReplayError::Erased => "erased",
+                        ReplayError::NoOpening | ReplayError::Expired => "no opening",
                         ReplayError::OtherSemantics(_) => "other semantics",
                         _ => "failed",
                     };

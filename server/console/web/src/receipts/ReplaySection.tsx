@@ -32,6 +32,7 @@ const VERDICTS: Record<
     text: 'The query does not repeat. For example, it wrote, called a procedure or used random numbers.',
   },
   'other semantics': { kind: 'warning', title: 'Answered by another release' },
+  'no opening': { kind: 'warning', title: 'The query is not known here' },
   pruned: { kind: 'warning', title: 'The version is no longer kept' },
   erased: {
     kind: 'info',

@@ -10,7 +10,7 @@ export interface RowChange {
 }
 
 export interface Replay {
-  /** `identical`, `differs`, `not replayable`, `other semantics`, `pruned`, `erased` or `failed`. */
+  /** `identical`, `differs`, `not replayable`, `other semantics`, `pruned`, `erased`, `no opening` or `failed`. */
   verdict: string;
   reason: string | undefined;
   /** How today's result differs. It is undefined if that was not asked, or could not be found out. */
