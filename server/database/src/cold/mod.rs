@@ -5,8 +5,8 @@ mod stores;
 
 use std::error::Error;
 use std::fs;
-use std::io::ErrorKind;
-use std::path::Path;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use retrograph_graph::cold::{Block, ColdError, ColdFile, ColdReader, FileIndex, KeptFiles};
@@ -170,6 +170,14 @@ impl Database {
             .ok_or(ColdTierError::Absent)
     }
 
+    /// The copies of cold files that a restored database has brought along.
+    ///
+    /// # Errors
+    /// Their folder cannot be read.
+    pub fn cold_copies(&self) -> io::Result<Vec<PathBuf>> {
+        copies_in(&self.path().join(COLD_FOLDER))
+    }
+
     /// Gives a backup directory its own copy of each cold file of a graph.
     pub(crate) fn copy_cold_files(
         &self,
@@ -221,6 +229,25 @@ impl Database {
     }
 }
 
+/// The copies of cold files in a folder. An operator may have put other things there, such as a store, whose files are in subfolders.
+fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?,
+    };
+    let mut paths = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<io::Result<Vec<_>>>()?;
+    // The last of these is a copy whose writing was interrupted.
+    paths.retain(|path| {
+        path.is_file()
+            && path
+                .extension()
+                .is_some_and(|it| ["parquet", "enc", "new"].iter().any(|known| it == *known))
+    });
+    Ok(paths)
+}
+
 /// Writes into a directory a copy of each cold file of a graph that it lacks.
 fn keep_copies(
     graph: &Graph,
@@ -240,4 +267,24 @@ fn keep_copies(
         written.map_err(|error| DataDirError::io("write", &path, error))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_store_or_a_note_beside_the_copies_is_not_taken_for_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name| folder.path().join(name);
+        assert!(copies_in(&path("absent")).unwrap().is_empty());
+        fs::create_dir(path("graph")).unwrap();
+        for name in ["graph/0-3.parquet.enc", "notes.txt", "c0ffee.parquet.enc"] {
+            fs::write(path(name), "").unwrap();
+        }
+        assert_eq!(
+            copies_in(folder.path()).unwrap(),
+            [path("c0ffee.parquet.enc")]
+        );
+    }
 }

@@ -8,7 +8,6 @@ use retrograph_engine::QueryError;
 use retrograph_graph::ids::SystemTime;
 
 use super::{Remainder, failed};
-use crate::cold::COLD_FOLDER;
 use crate::data_dir::{CHECKPOINTS_FOLDER, DataDirError, RESTORING_FOLDER};
 use crate::database::Database;
 use crate::group_location::has_files;
@@ -53,13 +52,12 @@ impl Database {
                 RESTORING_FOLDER,
                 "the folder `restoring` of a restore that runs or was interrupted",
             ),
-            (
-                COLD_FOLDER,
-                "the folder `cold` of a restore that is not confirmed",
-            ),
         ];
         for (folder, what) in folders {
             left.extend(has_files(&self.path().join(folder)).then_some(what));
+        }
+        if !self.cold_copies().map_err(failed)?.is_empty() {
+            left.push("the folder `cold` of a restore that is not confirmed");
         }
         left.extend((!self.unfinished.lock().is_empty()).then_some("a fork that is being made"));
         if left.is_empty() && !self.log().scrub().map_err(failed)? {

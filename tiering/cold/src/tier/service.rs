@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::fs;
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -300,7 +300,7 @@ impl Tiering {
             path: copies.clone(),
             source,
         };
-        let files = copies_in(copies).map_err(failed)?;
+        let files = database.cold_copies().map_err(failed)?;
         if files.is_empty() {
             return Ok(());
         }
@@ -322,25 +322,6 @@ impl Tiering {
             _ => Ok(()),
         }
     }
-}
-
-/// The copies of cold files in a folder. An operator may have put other things there, such as a store, whose files are in subfolders.
-fn copies_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let entries = match fs::read_dir(folder) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries?,
-    };
-    let mut paths = entries
-        .map(|entry| Ok(entry?.path()))
-        .collect::<io::Result<Vec<_>>>()?;
-    // The last of these is a copy whose writing was interrupted.
-    paths.retain(|path| {
-        path.is_file()
-            && path
-                .extension()
-                .is_some_and(|it| ["parquet", "enc", "new"].iter().any(|known| it == *known))
-    });
-    Ok(paths)
 }
 
 /// The policies of the graphs that may have cold files. A graph that was restored from another database has files and no store.
@@ -424,25 +405,5 @@ impl Extension for Feature {
             let done = tiering.round(database, &|| !round.is_stopping());
             done.map_err(|error| chain(&error))
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_store_or_a_note_beside_the_copies_is_not_taken_for_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name| folder.path().join(name);
-        assert!(copies_in(&path("absent")).unwrap().is_empty());
-        fs::create_dir(path("graph")).unwrap();
-        for name in ["graph/0-3.parquet.enc", "notes.txt", "c0ffee.parquet.enc"] {
-            fs::write(path(name), "").unwrap();
-        }
-        assert_eq!(
-            copies_in(folder.path()).unwrap(),
-            [path("c0ffee.parquet.enc")]
-        );
     }
 }

@@ -12,7 +12,7 @@ use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::redaction::Order;
 use retrograph_graph::{Graph, Hold};
 use retrograph_raft::GroupId;
-use retrograph_server::{Database, REPOSITORIES_FILE, Remainder};
+use retrograph_server::{ColdTierError, Database, REPOSITORIES_FILE, Remainder};
 use serde::{Deserialize, Serialize};
 
 use super::{Erasure, Stage};
@@ -284,19 +284,20 @@ impl Scrubbing {
             let scrubbed = database
                 .cold_tier()
                 .and_then(|tier| tier.scrub(database, group, go_on));
-            left.extend(scrubbed.err().map(|error| {
-                tracing::warn!(
-                    cause = chain(&error),
-                    "an erasure cannot replace cold files"
-                );
-                Remainder::new("cold files, whose store cannot be read or written")
-            }));
+            left.extend(scrubbed.err().as_ref().map(unusable_store));
         }
         if !graph.outdated_files().is_empty() {
             left.insert(Remainder::new("cold files, which are being replaced"));
         }
         Ok((left, true))
     }
+}
+
+fn unusable_store(error: &ColdTierError) -> Remainder {
+    Remainder::new(format!(
+        "cold files, whose store cannot be read or written: {}",
+        chain(error)
+    ))
 }
 
 /// The backups and cold files from before an instant that this member knows of.
@@ -317,12 +318,7 @@ fn copies(
         let found = database
             .cold_tier()
             .and_then(|tier| tier.remainders(database, graphs, before));
-        left.extend(found.unwrap_or_else(|error| {
-            tracing::warn!(cause = chain(&error), "an erasure cannot check cold files");
-            vec![Remainder::new(
-                "cold files, whose store cannot be read or written",
-            )]
-        }));
+        left.extend(found.unwrap_or_else(|error| vec![unusable_store(&error)]));
     }
     Ok(left)
 }
