@@ -11,9 +11,7 @@ def test_the_failed_logins_of_a_follower_are_recorded(cluster):
     follower = next(member for member in cluster.members if member is not leader)
     with neo4j.GraphDatabase.driver(f"bolt://127.0.0.1:{follower.port}", auth=("admin", "wrong"), telemetry_disabled=True) as driver:
         pytest.raises(neo4j.exceptions.AuthError, driver.verify_connectivity)
-    # The harness may have tried a new member before that knew any user.
-    text = "CALL audit.failedLogins() YIELD user WHERE user <> '(unknown)' RETURN user"
-    wait_for("the record", lambda: cluster.ask(leader, text, "system") == [["admin"]])
+    wait_for("the record", lambda: cluster.ask(leader, "CALL audit.failedLogins() YIELD user", "system") == [["admin"]])
 
 
 def test_the_trail_of_a_graph_that_the_leader_does_not_hold_outlives_the_graph(cluster):

@@ -64,6 +64,9 @@ pub enum LoginError {
     /// The user is recognised, but the database admits only administrators.
     #[error(transparent)]
     Unconfirmed(DatabaseError),
+    /// The member has just joined its cluster.
+    #[error("this member does not have the users of its cluster yet")]
+    NoUsersYet,
     /// It cannot be looked up.
     #[error("users cannot be looked up")]
     Directory(#[from] DirectoryError),
@@ -125,6 +128,10 @@ impl Authenticator {
         address: Option<IpAddr>,
         now: SystemTime,
     ) -> Result<Principal, LoginError> {
+        // A right password must not count as a failed login.
+        if self.directory.database().is_member() && self.directory.snapshot()?.users.is_empty() {
+            return Err(LoginError::NoUsersYet);
+        }
         let principal = self.recognise(credentials, address, now)?;
         if !principal.is_operator {
             let admitted = self
@@ -374,6 +381,11 @@ impl Authenticator {
         let user = known.unwrap_or_else(|| "(unknown)".into());
         self.failures.failed(user, address, now);
         Ok(())
+    }
+
+    /// Drops what is kept of the passwords that were verified too long ago to count. Call it every few seconds.
+    pub fn forget_old_logins(&self) {
+        self.recent.expire(Instant::now());
     }
 
     /// Writes what failed since the last call into the system graph. Call it every few seconds: the number of

@@ -49,12 +49,17 @@ impl RecentLogins {
         })
     }
 
-    /// Notes that a password belongs to a stored hash, and forgets the verifications that no longer count.
+    /// Notes that a password belongs to a stored hash.
     pub(crate) fn add(&self, password: &Secret, stored: &str, now: Instant) {
         let tag = hmac::sign(&self.key, message(password, stored).as_bytes());
-        let mut verified = self.verified.lock();
-        verified.retain(|_, (_, time)| now - *time < LIFETIME);
-        verified.insert(stored.to_owned(), (tag, now));
+        self.verified.lock().insert(stored.to_owned(), (tag, now));
+    }
+
+    /// Forgets the verifications that no longer count.
+    pub(crate) fn expire(&self, now: Instant) {
+        self.verified
+            .lock()
+            .retain(|_, (_, time)| now - *time < LIFETIME);
     }
 }
 
@@ -76,6 +81,7 @@ mod tests {
         assert!(!recent.has(&right, "other", now));
         assert!(!recent.has(&right, "one", now + LIFETIME));
         recent.add(&right, "other", now + LIFETIME);
+        recent.expire(now + LIFETIME);
         assert_eq!(recent.verified.lock().len(), 1);
     }
 }

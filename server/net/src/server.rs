@@ -548,7 +548,7 @@ impl Server {
             tokio::select! {
                 () = bolt => {}
                 () = grpc => {}
-                () = record_failed_logins(&shared) => {}
+                () = tend_logins(&shared) => {}
                 () = follow(certificate.as_ref()) => {}
                 () = tell_readiness(&shared, told.as_deref()) => {}
             }
@@ -660,11 +660,14 @@ async fn encrypt(socket: TcpStream, encryption: Option<Encryption>) -> Option<So
     Some(Socket::Tls { socket, certified })
 }
 
-/// Writes down failed logins every few seconds. Does not end.
-async fn record_failed_logins(shared: &Arc<Shared>) {
+/// Writes down failed logins, and forgets old successful ones, every few seconds. Does not end.
+async fn tend_logins(shared: &Arc<Shared>) {
     let mut ticks = tokio::time::interval(RECORD_PERIOD);
     loop {
         ticks.tick().await;
+        if let Access::Users(authenticator) = &shared.access {
+            authenticator.forget_old_logins();
+        }
         let shared = Arc::clone(shared);
         // A panic has been reported already.
         let _ = tokio::task::spawn_blocking(move || record_failures(&shared)).await;
