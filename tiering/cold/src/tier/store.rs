@@ -364,6 +364,10 @@ impl ColdTier for ColdStore {
             let problem = "a cold store needs a directory of its own, outside the data directory; to keep the files there, use `--store members`";
             return Err(ColdTierError::Store(problem.into()));
         }
+        if directory_of(&place.url).is_some_and(|directory| directory.is_file()) {
+            let problem = format!("{} is a file; a cold store needs a directory", place.url);
+            return Err(ColdTierError::Store(problem.into()));
+        }
         let checked = self
             .credentials()
             .and_then(|credentials| Objects::check(&place.url, &credentials));

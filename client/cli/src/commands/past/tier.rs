@@ -105,13 +105,13 @@ fn status(place: &Place, output: Format) -> Result<(), Failure> {
         let known = session
             .use_graph(&graph)
             .and_then(|()| status_rows(&*session));
-        // A graph without a leader is listed with what the leader of the cluster knows.
-        if let Some(own) = known
-            .into_iter()
-            .flatten()
-            .find(|it| it.first() == row.first())
-        {
-            *row = own;
+        match known.map(|all| all.into_iter().find(|it| it.first() == row.first())) {
+            Ok(Some(own)) => *row = own,
+            // The graph has lost its store meanwhile.
+            Ok(None) => {}
+            Err(failure) => terminal::remark(&format!(
+                "warning: the row of `{graph}` shows what the cluster leader knows, because the graph's leader cannot be asked: {failure}"
+            )),
         }
     }
     let mut out = terminal::results();
