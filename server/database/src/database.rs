@@ -303,6 +303,7 @@ impl Database {
             is_loading: false,
             incarnation_entry: due.remove(&SYSTEM_GROUP),
         };
+        let engine_clock = opening.commit_clock();
         let system = opening.open(SYSTEM_GROUP, SYSTEM)?;
         keyring.follow(system.graph());
         let groups: Groups = Arc::default();
@@ -321,6 +322,7 @@ impl Database {
         };
         let engine = Engine::new(EngineSettings {
             plan_cache_bytes_max: options.caches.plan_bytes_max,
+            clock: engine_clock,
             ..EngineSettings::default()
         });
         // A read-only directory has no room for temporary files.
@@ -680,6 +682,15 @@ struct Opening<'a> {
 }
 
 impl Opening<'_> {
+    /// The clock that stamps commits. Statements read it too, so that `datetime()` agrees with the history.
+    fn commit_clock(&self) -> Arc<dyn Clock> {
+        match self.member {
+            Some(_) => Arc::<MemberClock>::clone(self.clock),
+            // There are no others that could say which time is right.
+            None => Arc::new(MachineClock),
+        }
+    }
+
     fn open(&self, id: GroupId, name: &str) -> Result<Arc<Group>, DatabaseError> {
         let unusable = |source| DatabaseError::Graph {
             graph: name.into(),
@@ -695,11 +706,7 @@ impl Opening<'_> {
             .open(self.directory.is_read_only())
             .map_err(|source| unusable(source.into()))?;
         let stored_format = retrograph_graph::stored_format(&*store).map_err(unusable)?;
-        let clock: Arc<dyn Clock> = match self.member {
-            Some(_) => Arc::<MemberClock>::clone(self.clock),
-            // There are no others that could say which time is right.
-            None => Arc::new(MachineClock),
-        };
+        let clock = self.commit_clock();
         let options = GraphOptions {
             clock,
             index_builder: Some(self.notifier.waker()),
