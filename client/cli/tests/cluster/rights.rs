@@ -133,6 +133,29 @@ fn a_removed_member_serves_nobody() {
     );
 }
 
+/// The others may have created the user or granted the role meanwhile.
+#[test]
+fn a_member_without_a_majority_gives_no_verdict_on_administration() {
+    let (mut cluster, leader, follower) = with_reader();
+    let mut admin = cluster.connect(leader);
+    cluster.members[follower].kill();
+    cluster.members[(follower + 1) % 3].kill();
+    for text in [
+        "REVOKE ROLE editor FROM ben",
+        "DROP USER cleo IF EXISTS",
+        "DROP USER cleo",
+    ] {
+        let mut statement = run(text, Mode::Write);
+        statement.extra.database = Some("system".to_owned());
+        admin.ask(statement).expect("sent");
+        let error = admin.answer().expect_err(text).to_string();
+        assert!(
+            error.contains("Transient") || error.contains("NotALeader"),
+            "{text}: {error}"
+        );
+    }
+}
+
 #[test]
 fn the_command_line_caps_a_tenant_and_lifts_the_cap() {
     let mut server = super::Member::new();
