@@ -103,7 +103,10 @@ fn an_adapter_runs_at_a_follower_with_its_rejects_its_job_and_its_licence() {
         "all.jsonl",
         &format!("{sample}{{\"id\": 3, \"since\": \"never\"}}\n"),
     );
-    let run = || {
+    cluster
+        .query(follower, "CREATE ALIAS register FOR DATABASE neo4j")
+        .success();
+    let run = |graph| {
         cluster.run(
             follower,
             &[
@@ -113,13 +116,15 @@ fn an_adapter_runs_at_a_follower_with_its_rejects_its_job_and_its_licence() {
                 "--from",
                 &input,
                 "--graph",
-                "neo4j",
+                graph,
                 "--skip-rejects",
             ],
         )
     };
-    assert!(run().err.contains("3 records, 1 reject"));
-    let again = run();
+    for graph in ["register", "unknown"] {
+        assert!(run(graph).err.contains("3 records, 1 reject"), "{graph}");
+    }
+    let again = run("neo4j");
     assert!(again.err.contains("nothing has changed"), "{again:?}");
     let asked = "CALL graph.commits() YIELD source, activity WHERE source ENDS WITH 'all.jsonl' AND activity STARTS WITH 'licence' \
         RETURN DISTINCT COUNT { (:Firms) } AS firms, COUNT { CALL graph.jobs() YIELD kind, state WHERE kind = 'adapter' AND state = 'complete' RETURN 1 } AS jobs";

@@ -15,7 +15,7 @@ use crate::session::{Session, open_or_create};
 pub(super) struct GraphTarget(Box<dyn Conversation>);
 
 impl GraphTarget {
-    /// Makes the graph if there is none of that name.
+    /// Makes the graph if neither a graph nor an alias has that name.
     pub fn open(place: &Place, graph: &str, named_actor: &Option<String>) -> Result<Self, Failure> {
         let mut session: Box<dyn Conversation> = match place {
             Place::Here(data) => {
@@ -25,15 +25,16 @@ impl GraphTarget {
             }
             Place::There(server) => {
                 server.refuse_local(named_actor, &None)?;
-                let connection = Connection::open(server)?;
-                if connection
-                    .graphs()?
-                    .iter()
-                    .all(|listed| listed.name != graph)
+                let mut remote = Remote::open(server)?;
+                // The list of graphs would not show an alias.
+                if remote
+                    .use_graph(graph)
+                    .is_err_and(|failure| failure.error_code == Some(ErrorCode::GraphNotFound))
                 {
+                    let connection = Connection::open(server)?;
                     connection.wait(connection.client().create_graph(graph))?;
                 }
-                Box::new(Remote::open(server)?)
+                Box::new(remote)
             }
         };
         session.use_graph(graph)?;
