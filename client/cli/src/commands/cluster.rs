@@ -9,6 +9,7 @@ use std::{fs, io};
 
 use clap::Subcommand;
 use retrograph_daemon::member::{CREDENTIALS, FOLDER};
+use retrograph_errors::ErrorCode;
 use retrograph_members::{AskError, Authority, Credentials};
 use retrograph_raft::MemberId;
 use retrograph_server::{Database, MemberIdentity, OpenOptions as Opening};
@@ -193,8 +194,14 @@ pub fn run(data: &Path, place: &Place, action: ClusterAction) -> Result<(), Fail
         } => join(data, &address, &authority, &member),
         ClusterAction::Recover => recover(data),
         ClusterAction::Status { output, .. } => {
-            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version, isDrained, archiveLagMs";
-            ask(place, text.to_owned(), output)
+            let text = "CALL cluster.members() YIELD id, address, bolt, role, isUp, clockOffsetMs, behind, version, isDrained";
+            match ask(place, format!("{text}, archiveLagMs"), output) {
+                // The leader answers, and during an upgrade it may not have that column yet.
+                Err(failure) if failure.error_code == Some(ErrorCode::SyntaxError) => {
+                    ask(place, text.to_owned(), output)
+                }
+                asked => asked,
+            }
         }
         ClusterAction::RecoverGraph { graph, .. } => {
             ask(
