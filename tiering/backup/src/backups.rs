@@ -384,7 +384,7 @@ const LISTING_PATIENCE: Duration = Duration::from_secs(5);
 
 impl Backups {
     /// The state of the configured repository, unless the database is a restored copy that leaves it alone.
-    fn configured(&self) -> Option<&Arc<Status>> {
+    pub(crate) fn configured(&self) -> Option<&Arc<Status>> {
         self.status
             .get()
             .filter(|_| !self.database.is_unconfirmed())

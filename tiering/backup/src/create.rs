@@ -1,6 +1,7 @@
 //! Makes a backup: uploads the graphs one after the other, then `system`, and at last the index.
 
 use std::collections::{BTreeMap, HashSet};
+use std::time::Instant;
 
 use retrograph_server::{BackupRequest, DatabaseError, GraphInfo};
 use tracing::warn;
@@ -12,6 +13,7 @@ use crate::index::{Backup, Snapshot};
 use crate::job::{Job, in_parallel};
 use crate::name::{self, CLOCK_MARGIN};
 use crate::repository::{MISSING, Repository};
+use crate::service::ARCHIVE_PATIENCE;
 use crate::{SYSTEM, SYSTEM_GROUP};
 
 impl Backups {
@@ -136,6 +138,17 @@ impl Backups {
         group: u64,
         name: &str,
     ) -> Result<Option<Snapshot>> {
+        // The archive of a new graph must not begin after its backup. If that round comes too late, the next backup closes the gap.
+        if let Some(status) = self
+            .configured()
+            .filter(|it| it.is_archiving() && it.run_of(group).is_none())
+            && self
+                .database
+                .local_graph(group)?
+                .is_some_and(|graph| graph.is_leading())
+        {
+            status.await_round(Instant::now() + ARCHIVE_PATIENCE);
+        }
         let scratch = self.scratch()?;
         let directory = scratch.path().join(group.to_string());
         let checkpoint = self.database.checkpoint(group, &directory)?;

@@ -236,3 +236,17 @@ fn a_graph_that_is_dropped_before_its_first_backup_comes_back() {
     site.await_restorable("g");
     assert_eq!(site.restored_sum("young", None), Ok(5));
 }
+
+#[test]
+fn the_archive_continues_a_backup_that_is_the_first_to_see_a_graph() {
+    let site = Site::new();
+    let _service = site.archive();
+    site.database.create_graph("young").unwrap();
+    site.back_up().unwrap();
+    ask(&site.database, "young", "CREATE (:N {x: 5})");
+    let written = site.database.system_graph().now();
+    site.await_restorable("young");
+    let listed = site.repository().unwrap().list().unwrap().graphs;
+    let mut of_young = listed.iter().filter(|listed| listed.graph == "young");
+    assert!(of_young.all(|listed| listed.until >= written));
+}
