@@ -31,11 +31,11 @@ EVERY ?= 10
 # The files of the console's tests that `make test` runs. The others take five times as long, and are part of `make test-long`.
 CONSOLE_TESTS ?= walk.test walk-units query-text query-values receipts-check
 # These are the parts of `make test`: the project's own tests, and one test against each real counterpart.
-CHECKS ?= test-build minimal test-packages test-rust tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
+CHECKS ?= test-build minimal test-packages test-rust features tck compat faults drivers drivers-cluster query-api console-tests tiles receipts manifests privacy custody copilot psi jobs copies audit duckdb gauntlet docs docs-commands
 # These are the parts of `make lint`.
 LINTS := lint-format lint-clippy lint-python lint-console
 # These are the parts of `make test-long`.
-LONG_CHECKS ?= test-build test-slow console-all copilot-all copies-cluster drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate features jepsen-long loom deny anchor
+LONG_CHECKS ?= test-build test-slow console-all copilot-all copies-cluster drivers-others query-api-neo4j python-package gds formats feeds releases alerts governance spark differential leaks simulate jepsen-long loom deny anchor
 
 TARGET := $(if $(CARGO_TARGET_DIR),$(CARGO_TARGET_DIR),target)
 # With PGO=1 packages and benchmarks take programs whose compiler was guided by a profile (scripts/static.sh).
