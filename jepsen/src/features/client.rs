@@ -80,6 +80,7 @@ impl Request {
         Ok(Answer {
             rows,
             version: summary.get("version").map_or(0, integer),
+            is_local: summary.get("consistency") == Some(&"local".into()),
         })
     }
 }
@@ -89,6 +90,8 @@ impl Request {
 pub(super) struct Answer {
     pub rows: Vec<Vec<Value>>,
     pub version: i64,
+    /// Whether a member without a majority has answered from its own copy of `system`, which may be outdated.
+    pub is_local: bool,
 }
 
 impl Answer {

@@ -333,7 +333,7 @@ impl World {
         }
     }
 
-    /// Repeats a request that does no harm if it takes effect twice, until it succeeds or is refused for good.
+    /// Repeats a request that does no harm if it takes effect twice, until it has a current answer or is refused for good.
     pub(super) fn attempt(
         &mut self,
         at: Option<usize>,
@@ -341,18 +341,18 @@ impl World {
     ) -> Result<Result<Answer, Failure>> {
         let (begun, mut way) = (Instant::now(), self.ways(at));
         loop {
-            match self.send(request, way(), ANSWER_TIME) {
-                Err(failure) if failure.verdict() != Verdict::Refused => {
-                    self.check()?;
-                    require!(
-                        Invariant::Availability,
-                        begun.elapsed() < PATIENCE,
-                        "`{}` still fails with {failure}",
-                        request.text
-                    );
-                }
+            let trouble = match self.send(request, way(), ANSWER_TIME) {
+                Err(failure) if failure.verdict() != Verdict::Refused => failure.to_string(),
+                Ok(answer) if answer.is_local => "a local answer".to_owned(),
                 outcome => return Ok(outcome),
-            }
+            };
+            self.check()?;
+            require!(
+                Invariant::Availability,
+                begun.elapsed() < PATIENCE,
+                "`{}` still gets {trouble}",
+                request.text
+            );
         }
     }
 

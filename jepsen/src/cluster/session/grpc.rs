@@ -8,8 +8,8 @@ use retrograph_bolt::client::Answer;
 use retrograph_bolt::message::request::{AuthToken, Extra, Mode};
 use retrograph_bolt::value::{Map, Structure};
 use retrograph_client::{
-    Client, Error, Graph, Moment, Retry, RetryPolicy, Row, Summary, Timestamp, Transaction,
-    Value as Given,
+    Client, Consistency, Error, Graph, Moment, Retry, RetryPolicy, Row, Summary, Timestamp,
+    Transaction, Value as Given,
 };
 use tokio::runtime::{Builder, Runtime};
 
@@ -177,9 +177,11 @@ fn told((rows, summary): (Vec<Row>, Summary)) -> Answer {
     let bookmark = summary
         .bookmark
         .map(|bookmark| ("bookmark".to_owned(), Value::String(bookmark)));
+    let local = (summary.consistency == Some(Consistency::Local))
+        .then(|| ("consistency".to_owned(), "local".into()));
     (
         rows.collect(),
-        version.into_iter().chain(bookmark).collect(),
+        version.into_iter().chain(bookmark).chain(local).collect(),
     )
 }
 

@@ -120,7 +120,7 @@ fn answer(body: &Json) -> Answer {
     let rows = rows.map(|row| row.as_array().into_iter().flatten().map(value).collect());
     (
         rows.collect(),
-        Map::from([("version".to_owned(), value(&body["version"]))]),
+        Map::from(["version", "consistency"].map(|key| (key.to_owned(), value(&body[key])))),
     )
 }
 
