@@ -523,10 +523,11 @@ impl Targets {
             }
         };
         let database = &self.shared.database;
-        if database.is_member() && graph_name != SYSTEM && database.resolve(graph_name).is_none() {
-            // It may just have been made, at another member.
-            let _ = database.catch_up(database.system_graph());
-        }
+        // An unknown graph may just have been made, at another member.
+        let may_be_new = database.is_member()
+            && graph_name != SYSTEM
+            && database.resolve(graph_name).is_none()
+            && database.catch_up(database.system_graph()).is_err();
         let (given, graph_name) = (graph_name, database.graph_name(graph_name));
         identity.may_open(&graph_name).inspect_err(|failure| {
             self.shared
@@ -554,6 +555,12 @@ impl Targets {
                 turns: Arc::clone(&self.shared.turns),
             }),
             Err(DatabaseError::Elsewhere { graph, .. }) => Found::Elsewhere(graph),
+            Err(DatabaseError::NoSuchGraph { name, .. }) if may_be_new => {
+                let message = format!(
+                    "this member knows no graph `{name}`, and reaches no majority that could confirm this"
+                );
+                return Err(Failure::new(ErrorCode::Unavailable, message));
+            }
             Err(DatabaseError::NoSuchGraph { name, known }) => {
                 let known = identity.usable(known);
                 let error = DatabaseError::NoSuchGraph { name, known };

@@ -133,20 +133,21 @@ fn a_removed_member_serves_nobody() {
     );
 }
 
-/// The others may have created the user or granted the role meanwhile.
+/// The others may have created the user or the graph, or granted the role, meanwhile.
 #[test]
-fn a_member_without_a_majority_gives_no_verdict_on_administration() {
+fn a_member_without_a_majority_gives_no_final_verdict_on_users_or_graphs() {
     let (mut cluster, leader, follower) = with_reader();
     let mut admin = cluster.connect(leader);
     cluster.members[follower].kill();
     cluster.members[(follower + 1) % 3].kill();
-    for text in [
-        "REVOKE ROLE editor FROM ben",
-        "DROP USER cleo IF EXISTS",
-        "DROP USER cleo",
+    for (graph, text) in [
+        ("system", "REVOKE ROLE editor FROM ben"),
+        ("system", "DROP USER cleo IF EXISTS"),
+        ("system", "DROP USER cleo"),
+        ("young", "RETURN 1"),
     ] {
         let mut statement = run(text, Mode::Write);
-        statement.extra.database = Some("system".to_owned());
+        statement.extra.database = Some(graph.to_owned());
         admin.ask(statement).expect("sent");
         let error = admin.answer().expect_err(text).to_string();
         assert!(
