@@ -342,6 +342,9 @@ impl World {
         let (begun, mut way) = (Instant::now(), self.ways(at));
         loop {
             let trouble = match self.send(request, way(), ANSWER_TIME) {
+                Err(failure) if failure.message.contains("this token was committed") => {
+                    return Ok(Ok(Answer::default()));
+                }
                 Err(failure) if failure.verdict() != Verdict::Refused => failure.to_string(),
                 Ok(answer) if answer.is_local => "a local answer".to_owned(),
                 outcome => return Ok(outcome),

@@ -23,6 +23,7 @@ use retrograph_runtime::{Task, Tasks};
 
 pub(crate) use self::error::listed;
 pub use self::error::{DatabaseError, GroupError};
+pub(crate) use self::failure::failed_repetition;
 pub use self::failure::{Passing, failed, failed_saying};
 use crate::backup::log_hold::{Archiving, LogHold};
 use crate::backup::marker::BackupNote;

@@ -146,3 +146,31 @@ fn a_leader_that_is_stopped_hands_over_while_it_waits_for_its_clients() {
     );
     cluster.query((leader + 1) % 3, "CREATE (:N)").success();
 }
+
+#[test]
+fn a_repetition_that_fails_on_its_first_run_says_that_it_was_committed() {
+    let cluster = Cluster::of_three();
+    cluster
+        .query(
+            0,
+            "CREATE CONSTRAINT FOR (p:Payment) REQUIRE p.id IS UNIQUE",
+        )
+        .success();
+    let mut client = cluster.connect(1);
+    let mut pay = |token: &str| {
+        let mut statement = run("CREATE (:Payment {id: 1})", Mode::Write);
+        statement
+            .extra
+            .metadata
+            .insert("token".to_owned(), token.into());
+        client.ask(statement).expect("sent");
+        client.answer().map(drop).map_err(|error| error.to_string())
+    };
+    assert_eq!(pay("one"), Ok(()));
+    assert!(pay("one").unwrap_err().contains("was committed as version"));
+    assert!(
+        pay("other")
+            .unwrap_err()
+            .contains("ConstraintValidationFailed")
+    );
+}

@@ -3,12 +3,13 @@
 
 use std::error::Error;
 use std::io;
+use std::sync::Arc;
 
 use retrograph_engine::error_codes::{of_commit, of_graph};
 use retrograph_engine::{QueryError, RuntimeError};
-use retrograph_errors::{ErrorCode, chain};
+use retrograph_errors::{Class, ErrorCode, chain};
 use retrograph_graph::kv::StoreError;
-use retrograph_graph::{CommitError, GraphError};
+use retrograph_graph::{CommitError, Graph, GraphError};
 
 use super::DatabaseError;
 use crate::ForkError;
@@ -78,6 +79,29 @@ pub fn failed(error: impl Error + 'static) -> QueryError {
 pub fn failed_saying(message: String, error: &(dyn Error + 'static)) -> QueryError {
     RuntimeError::argument(message)
         .with_code(code_of(error))
+        .into()
+}
+
+/// The error of a statement with an idempotency token. A repetition sees the effects of the first run, and may fail on them, as on its
+/// own unique key. A client's error would then wrongly say that the write had no effect.
+pub(crate) fn failed_repetition(
+    error: QueryError,
+    graph: &Arc<Graph>,
+    token: Option<[u8; 16]>,
+) -> QueryError {
+    let code = error.code();
+    let committed = token
+        .filter(|_| code.class() == Class::ClientError && !code.is_about_access())
+        .and_then(|token| graph.read_latest().committed_with(&token).ok()?);
+    let Some(version) = committed else {
+        return error;
+    };
+    let message = format!(
+        "the write with this token was committed as version {version}, but its result is lost, and its repetition fails: {}",
+        chain(&error)
+    );
+    RuntimeError::argument(message)
+        .with_code(ErrorCode::CommitOutcomeUnknown)
         .into()
 }
 

@@ -52,7 +52,7 @@ use retrograph_keys::{KeyError, KeyNameError, LockReason};
 use retrograph_receipt::cbor::Malformed;
 use retrograph_receipt::{Plan, ReceiptId, Secret, promise};
 
-use crate::database::Database;
+use crate::database::{Database, failed_repetition};
 pub use answered::ledger_name;
 use answered::{Answered, Asked, Made, Numbers, start_of_id};
 pub(crate) use keys::has_keys;
@@ -284,7 +284,12 @@ impl Database {
         options: &RunOptions,
         sink: &mut dyn RowSink,
     ) -> Result<(Summary, Option<Receipt>), QueryError> {
-        self.run_as(wanted, scope, (text, None), parameters, options, sink)
+        let (graph, token) = match scope {
+            Scope::Alone(graph) => (graph, options.commit.token),
+            Scope::Within(open) => (open.graph(), open.options().commit.token),
+        };
+        let ran = self.run_as(wanted, scope, (text, None), parameters, options, sink);
+        ran.map_err(|error| failed_repetition(error, graph, token))
     }
 
     /// Runs a query that a procedure was given, and whose text must not be kept. A receipt names the call in its place.
