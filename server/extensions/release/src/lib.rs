@@ -28,7 +28,7 @@ mod turns;
 use retrograph_errors::chain;
 use retrograph_extension::{Extension, Registry, Schedule};
 use retrograph_extension::{Fate, SystemRecord as _};
-use retrograph_server::failed;
+use retrograph_server::{Passing, failed};
 use std::time::Duration;
 
 use retrograph_engine::{QueryError, RuntimeError};
@@ -58,6 +58,12 @@ impl Extension for Feature {
 
 fn refused(message: impl Into<String>) -> QueryError {
     RuntimeError::argument(message).into()
+}
+
+/// An error that drivers retry, for a graph whose lead is changing.
+fn not_led(name: &str) -> QueryError {
+    let message = format!("the member that leads the cluster does not lead graph `{name}` at present; try again");
+    failed(Passing(message.into()))
 }
 
 fn int(number: u64) -> Value {

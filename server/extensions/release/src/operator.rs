@@ -18,7 +18,7 @@ use retrograph_server::Settings;
 use retrograph_server::{Database, Records};
 
 use crate::record::{Field, Release};
-use crate::{failed, int, refused};
+use crate::{failed, int, not_led, refused};
 
 /// One call of a procedure `release.*`.
 pub(crate) struct Operator<'a, 'c> {
@@ -97,9 +97,7 @@ impl Operator<'_, '_> {
         let graph = self.database.recalled_graph(&name).map_err(failed)?;
         match graph.is_leading() {
             true => Ok(Target { name, group, graph }),
-            false => Err(refused(format!(
-                "the member that leads the cluster does not lead graph `{name}` at present; try again"
-            ))),
+            false => Err(not_led(&name)),
         }
     }
 

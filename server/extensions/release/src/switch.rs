@@ -14,7 +14,7 @@ use retrograph_server::{GraphChange, Records};
 
 use crate::operator::{Operator, Recorded, Target};
 use crate::record::{Release, State, Way};
-use crate::{int, refused};
+use crate::{int, not_led, refused};
 
 /// A switch of aliases, in one direction.
 pub(crate) struct Switch {
@@ -88,11 +88,7 @@ impl Operator<'_, '_> {
         switch: &Switch,
     ) -> Result<Option<String>, QueryError> {
         let Target { name, group, graph } = &switch.from;
-        let last = graph.last_sequenced().ok_or_else(|| {
-            refused(format!(
-                "this member has stopped leading graph `{name}`; try again"
-            ))
-        })?;
+        let last = graph.last_sequenced().ok_or_else(|| not_led(name))?;
         let text = "MATCH (a:Alias {group: $group, name: $alias}) RETURN a {.name}";
         let aliases = records.run(
             text,
