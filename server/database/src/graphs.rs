@@ -21,6 +21,17 @@ use crate::registry::{self, GraphInfo, doing};
 /// How often a drop waits for the archive again because another commit has come.
 const ARCHIVE_ROUNDS_MAX: usize = 20;
 
+/// What does not keep a graph from being dropped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Removal {
+    /// An alias, a hold or a feature's objection refuses the drop.
+    Plain,
+    /// The aliases go with the graph.
+    WithAliases,
+    /// The database has no copy of the graph, so a refusal would protect nothing. Its holds stay in force, and keep its backups.
+    Lost,
+}
+
 impl Database {
     /// Makes an empty graph.
     ///
@@ -63,7 +74,7 @@ impl Database {
             );
             let withdrawn = match info.is_internal() {
                 true => registry::remove_internal(&self.engine, self.system.graph(), &info),
-                false => self.unlist(&info, &by).map(drop),
+                false => self.unlist(&info, Removal::WithAliases, &by).map(drop),
             };
             if withdrawn.is_err() {
                 return DatabaseError::Unopened {
@@ -94,30 +105,33 @@ impl Database {
     /// # Errors
     /// If there is none of that name, it is `system`, it has aliases, or it is under a legal hold.
     pub fn drop_graph_by(&self, name: &str, by: CommitInfo) -> Result<(), DatabaseError> {
-        self.remove_graph(&self.graph_name(name), false, by)
+        self.remove_graph(&self.graph_name(name), Removal::Plain, by)
     }
 
-    /// The same, and with `drops_aliases` also for a graph that has aliases.
+    /// The same, in one of several ways.
     pub(crate) fn remove_graph(
         &self,
         name: &str,
-        drops_aliases: bool,
+        removal: Removal,
         by: CommitInfo,
     ) -> Result<(), DatabaseError> {
         let listed = self.known(name)?;
         self.check_droppable_after_restore(&listed)?;
         // A restored graph has its holds in its own log. This also waits for an election.
         let graph = self.current_graph(name).ok();
-        self.check_not_held(&listed)?;
-        let objection = self
-            .records()
-            .and_then(|records| self.objection(&records, listed.group, GraphChange::Drop));
-        if let Some(reason) = objection.map_err(|error| RegistryError::Change(error.into()))? {
-            return Err(DatabaseError::Objected {
-                graph: listed.name,
-                reason,
-            });
+        if removal != Removal::Lost {
+            self.check_not_held(&listed)?;
+            let objection = self
+                .records()
+                .and_then(|records| self.objection(&records, listed.group, GraphChange::Drop));
+            if let Some(reason) = objection.map_err(|error| RegistryError::Change(error.into()))? {
+                return Err(DatabaseError::Objected {
+                    graph: listed.name,
+                    reason,
+                });
+            }
         }
+        let drops_aliases = removal != Removal::Plain;
         let pause = self.archive_to_end(&listed, graph.as_ref())?;
         if drops_aliases || self.list()?.aliases_of(&listed).is_empty() {
             self.have_audit_trail_saved(&listed.name)?;
@@ -137,10 +151,10 @@ impl Database {
             });
         }
         let by = doing(by, format!("drop graph `{name}`"));
-        if !self.unlist(&info, &by)? {
+        if !self.unlist(&info, removal, &by)? {
             // A hold has come in between.
             drop((opening, pause));
-            return self.remove_graph(name, drops_aliases, by);
+            return self.remove_graph(name, removal, by);
         }
         self.discard(GroupId(info.group), name);
         drop((opening, pause));

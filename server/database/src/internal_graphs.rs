@@ -11,6 +11,7 @@ use retrograph_graph::Graph;
 use retrograph_raft::GroupId;
 
 use crate::database::{Database, DatabaseError};
+use crate::graphs::Removal;
 use crate::group_location;
 use crate::registry::{self, GraphInfo, doing};
 
@@ -52,13 +53,13 @@ impl Database {
         )
     }
 
-    /// Drops one of [these](Self::stored_graphs), of which a backup or a recovery has no copy.
+    /// Drops one of [these](Self::stored_graphs), of which a backup or a recovery has no copy. Its aliases go with it, and its holds stay.
     ///
     /// # Errors
-    /// As [`Self::drop_graph`].
+    /// `system` cannot be changed.
     pub fn drop_stored_graph(&self, info: &GraphInfo) -> Result<(), DatabaseError> {
         if !info.is_internal() {
-            return self.drop_graph(&info.name);
+            return self.remove_graph(&info.name, Removal::Lost, registry::own());
         }
         let _opening = self.opening.lock();
         registry::remove_internal(&self.engine, self.system.graph(), info)?;

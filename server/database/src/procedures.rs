@@ -17,6 +17,7 @@ use retrograph_raft::GroupId;
 
 use crate::cold::ColdPlace;
 use crate::database::{Database, DatabaseError};
+use crate::graphs::Removal;
 use crate::registry::retention::{self, Periods};
 use crate::retention::Request;
 
@@ -49,7 +50,11 @@ pub(crate) fn register(database: &Arc<Database>) {
             1,
             |database, by, arguments| match database.remove_graph(
                 &database.graph_name(&text(arguments, 0)),
-                is_true(arguments, 2),
+                if is_true(arguments, 2) {
+                    Removal::WithAliases
+                } else {
+                    Removal::Plain
+                },
                 by,
             ) {
                 Err(DatabaseError::NoSuchGraph { .. }) if is_true(arguments, 1) => Ok(()),

@@ -168,3 +168,22 @@ fn nothing_is_written_over_and_nothing_is_left_of_a_failure() {
     );
     assert!(!target.exists());
 }
+
+#[test]
+fn neither_a_hold_nor_an_alias_of_a_graph_without_a_copy_stops_a_restore_or_a_recovery() {
+    let folder = tempfile::tempdir().unwrap();
+    let database = Database::open(folder.path(), OpenOptions::creating()).unwrap();
+    database.create_graph("g").unwrap();
+    let text = "MATCH (g:Graph {name: 'g'}) CREATE (:Alias {name: 'door', group: g.group}), \
+                (:Hold {id: 'h', case: '12', group: g.group, fromTime: 0, state: 'active'})";
+    let by = CommitInfo::default();
+    database
+        .change_records(&by, |records| records.run(text, []))
+        .unwrap();
+    assert!(database.drop_graph("g").is_err());
+    database
+        .drop_stored_graph(&database.graphs().unwrap()[0])
+        .unwrap();
+    assert!(database.graphs().unwrap().is_empty());
+    assert!(database.holds().unwrap()[0].is_active);
+}

@@ -10,6 +10,7 @@ use retrograph_graph::{CommitInfo, Graph};
 use super::origin::Origin;
 use super::{Fate, Policies, int};
 use crate::database::{Database, DatabaseError};
+use crate::graphs::Removal;
 use crate::registry::policies::StoredPolicy;
 use crate::registry::{self, GraphInfo, RegistryError, doing};
 use crate::system_records::Records;
@@ -140,8 +141,13 @@ impl Database {
     }
 
     /// Takes a graph off the list, with its aliases, grants and settings, so that another graph of that name begins with nothing. Its
-    /// copies keep its denials. Returns false, with nothing changed, if the graph is under a hold.
-    pub(crate) fn unlist(&self, info: &GraphInfo, by: &CommitInfo) -> Result<bool, RegistryError> {
+    /// copies keep its denials. Returns false, with nothing changed, if the graph is under a hold and is not lost.
+    pub(crate) fn unlist(
+        &self,
+        info: &GraphInfo,
+        removal: Removal,
+        by: &CommitInfo,
+    ) -> Result<bool, RegistryError> {
         let graph = || {
             [
                 ("name", Value::String(Arc::clone(&info.name))),
@@ -150,7 +156,7 @@ impl Database {
         };
         self.change_graphs(by, |records| {
             let text = "MATCH (:Hold {group: $group, state: 'active'}) RETURN {}";
-            if !records.run(text, graph())?.is_empty() {
+            if removal != Removal::Lost && !records.run(text, graph())?.is_empty() {
                 return Ok(false);
             }
             let policies = Policies::read(&records.state())?;

@@ -62,7 +62,9 @@ fn refused(message: impl Into<String>) -> QueryError {
 
 /// An error that drivers retry, for a graph whose lead is changing.
 fn not_led(name: &str) -> QueryError {
-    let message = format!("the member that leads the cluster does not lead graph `{name}` at present; try again");
+    let message = format!(
+        "the member that leads the cluster does not lead graph `{name}` at present; try again"
+    );
     failed(Passing(message.into()))
 }
 
