@@ -31,7 +31,7 @@ pub fn failure(error: &Error) -> Failure {
         }
         _ => Kind::Request,
     };
-    Failure::of(kind, chain(error))
+    Failure::of(kind, chain(error)).with_code(error.code().and_then(ErrorCode::of_reason))
 }
 
 /// A failed statement: what is wrong is shown in its text.
