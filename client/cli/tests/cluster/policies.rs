@@ -121,11 +121,11 @@ fn a_graph_is_kept_and_read_only_in_its_regions() {
         );
     }
     assert!(cluster.query(2, SECRETS).failure(1).contains("only in eu"));
-    assert!(
-        on_system("CALL cluster.moveGraph('neo4j', [2, 3])")
-            .failure(1)
-            .contains("where member 3 is not")
-    );
+    let refusal = eventually("the leader has heard that the copy is gone", || {
+        Some(on_system("CALL cluster.moveGraph('neo4j', [2, 3])").failure(1))
+            .filter(|it| !it.contains("still being moved"))
+    });
+    assert!(refusal.contains("where member 3 is not"), "{refusal}");
     on_system("CALL graph.setResidency('neo4j', [])").success();
     assert_eq!(
         eventually("it answers again", || count(
