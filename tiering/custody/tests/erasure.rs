@@ -319,7 +319,7 @@ fn query_texts_expire_unless_their_graph_is_held() {
             &*verdict(&site, &receipt, false),
             &*verdict(&site, &receipt, true)
         ),
-        ("failed", "identical")
+        ("no opening", "identical")
     );
 }
 
