@@ -21,7 +21,7 @@ use crate::registry::{self, GraphInfo, doing};
 /// How often a drop waits for the archive again because another commit has come.
 const ARCHIVE_ROUNDS_MAX: usize = 20;
 
-/// What does not keep a graph from being dropped.
+/// How a drop treats the aliases and the holds of a graph.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Removal {
     /// An alias, a hold or a feature's objection refuses the drop.
@@ -108,7 +108,7 @@ impl Database {
         self.remove_graph(&self.graph_name(name), Removal::Plain, by)
     }
 
-    /// The same, in one of several ways.
+    /// Drops a graph. `removal` says whether its aliases and holds refuse that.
     pub(crate) fn remove_graph(
         &self,
         name: &str,
