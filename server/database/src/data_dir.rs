@@ -309,6 +309,14 @@ impl DataDir {
         written.map_err(|source| DataDirError::io("write", &path, source))
     }
 
+    /// Takes that note back, durably.
+    pub(crate) fn keep_group(&self, group: GroupId) -> Result<(), DataDirError> {
+        let path = self.note_of_leaving(group);
+        let sync = |()| retrograph_graph::kv::sync_directory(&self.groups());
+        let removed = fs::remove_file(&path).and_then(sync);
+        removed.map_err(|source| DataDirError::io("remove", &path, source))
+    }
+
     /// Whether that was noted, and is not done.
     pub(crate) fn is_leaving_group(&self, group: GroupId) -> bool {
         self.note_of_leaving(group).exists()

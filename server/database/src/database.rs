@@ -32,7 +32,7 @@ use crate::backup::restoration::AfterRestore;
 use crate::caches::{Caches, SharedCaches};
 use crate::cluster::auth_freshness::Clearance;
 use crate::cluster::clock::MemberClock;
-use crate::cluster::fork_copies::Others;
+use crate::cluster::fork_copies::{Others, forget_unused_log};
 use crate::cluster::format_levels::Levels;
 use crate::cluster::leads::Leads;
 use crate::cluster::member::{Member, MemberIdentity};
@@ -732,6 +732,12 @@ impl Opening<'_> {
                 *index = graph.applied().index.max(*index);
             }
             graph.want_incarnation_entry(incarnation_entry);
+        }
+        if self.member.is_some() && graph.applied().index == 0 {
+            forget_unused_log(self.log, id).map_err(|source| DatabaseError::Log {
+                directory: self.directory.path().display().to_string(),
+                source,
+            })?;
         }
         let (log, images) = (Arc::clone(self.log), place.images());
         let group = Group::connect(name, Arc::clone(&graph), place, |machine| {

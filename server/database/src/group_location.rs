@@ -5,7 +5,7 @@
 //! groups/<group>.<number>/   the store that the last image brought
 //! groups/<group>.store       names the store in use, once it is not the first
 //! groups/<group>.images/     images on their way to and from other members
-//! groups/<group>.left        the rest is to be removed, as other members hold the graph now
+//! groups/<group>.left        the rest is to be removed: other members hold the graph now, or a copy is incomplete
 //! ```
 
 use std::fs::{self, File};

@@ -13,8 +13,8 @@ use retrograph_raft::{
     Answering, GroupId, GroupOptions, MemberId, Peer, Request, Transport, TransportError,
 };
 use retrograph_server::{
-    Caches, DataDirError, Database, DatabaseError, Leader, Member, MemberIdentity, OpenOptions,
-    OtherMembers, Use,
+    Caches, CopyOrder, DataDirError, Database, DatabaseError, Leader, Member, MemberIdentity,
+    OpenOptions, OtherMembers, Use,
 };
 use retrograph_testing::wait::eventually;
 use tempfile::TempDir;
@@ -317,6 +317,64 @@ fn a_fork_is_on_all_members() {
         let there = there.filter(|path| path.extension().is_none());
         (there.count() == 3).then_some(())
     });
+}
+
+/// What happens to a member between the order to copy a graph and the listing of the fork.
+#[derive(Clone, Copy, Debug)]
+enum Mishap {
+    Restart,
+    KillWhileCopying,
+    OtherEntries,
+}
+
+#[test]
+fn a_member_gets_a_fork_whatever_became_of_its_own_copy() {
+    let cluster = Cluster::of_three();
+    let (leader, database) = cluster.leader();
+    let database = Arc::clone(database);
+    let follower = *cluster.running.keys().find(|id| **id != leader).unwrap();
+    let groups = cluster.directories[&follower].join("groups");
+    let cluster = Arc::new(Mutex::new(cluster));
+    let mishap = Arc::new(Mutex::new(None));
+    let (shared, next) = (Arc::downgrade(&cluster), Arc::clone(&mishap));
+    database.tell_others_by(move |order| {
+        let (Some(mishap), Some(cluster)) = (next.lock().unwrap().take(), shared.upgrade()) else {
+            return;
+        };
+        let mut order = order.clone();
+        let CopyOrder::Make { to, last, .. } = &mut order else {
+            panic!("the first order makes the copy");
+        };
+        let store = groups.join(to.to_string());
+        let mut cluster = cluster.lock().unwrap();
+        if matches!(mishap, Mishap::OtherEntries) {
+            last.1 += 1;
+            cluster.running[&follower].follow_order(&order).unwrap_err();
+            return;
+        }
+        eventually("it has the entries", || {
+            cluster.running[&follower].follow_order(&order).ok()
+        });
+        cluster.stop(follower);
+        if matches!(mishap, Mishap::KillWhileCopying) {
+            std::fs::write(store.with_extension("left"), "").unwrap();
+            std::fs::write(store.join("CURRENT"), "").unwrap();
+        }
+        cluster.start(follower);
+        eventually("it removes the copy", || (!store.exists()).then_some(()));
+    });
+    for it in [
+        Mishap::Restart,
+        Mishap::KillWhileCopying,
+        Mishap::OtherEntries,
+    ] {
+        let name = format!("{it:?}").to_lowercase();
+        *mishap.lock().unwrap() = Some(it);
+        let made = database.fork_graph_by("old", &name, None, CommitInfo::default());
+        drop(made.unwrap());
+        let cluster = cluster.lock().unwrap();
+        cluster.check(&name, "MATCH (n:Old) RETURN count(n)", 1_000);
+    }
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use retrograph_graph::encoding::varint::Reader;
 use retrograph_graph::kv::{Family, RocksOptions, StoreError, WriteBatch};
 use retrograph_graph::rows::meta::{IDENTITY_KEY, Identity};
-use retrograph_raft::{GroupId, LogIndex, LogPosition, Term};
+use retrograph_raft::{GroupId, LogError, LogIndex, LogPosition, LogStore, Term};
 use serde::{Deserialize, Serialize};
 
 use super::PAUSE;
@@ -55,6 +55,20 @@ impl Others {
     }
 }
 
+/// Prepares the log of a group whose store is empty, so that the member is sent an image.
+///
+/// A copy that was given up leaves the place at which its log was to begin. The fork may be listed all the same. The member has
+/// never voted in that group or followed its leader, so it breaks no promise when it forgets the log.
+pub(crate) fn forget_unused_log(log: &LogStore, group: GroupId) -> Result<(), LogError> {
+    let has_voted = log
+        .read_vote(group)?
+        .is_some_and(|it| it.voted_for.is_some());
+    match log.purged(group)?.is_some() && !has_voted {
+        true => log.forget(group),
+        false => Ok(()),
+    }
+}
+
 impl Database {
     /// Says how all other members are told of copies; returning, they have done as told, or will not.
     pub fn tell_others_by(&self, tell: impl Fn(&CopyOrder) + Send + Sync + 'static) {
@@ -69,11 +83,7 @@ impl Database {
     pub fn follow_order(&self, order: &CopyOrder) -> Result<(), DatabaseError> {
         let (from, to, last, identity) = match order {
             CopyOrder::Drop(group) => {
-                let group = GroupId(*group);
-                let _opening = self.opening.lock();
-                if self.unfinished.lock().remove(&group) {
-                    self.discard(group, &format!("of group {group}"));
-                }
+                self.give_up_ordered_copies(|id| id == GroupId(*group));
                 return Ok(());
             }
             CopyOrder::Make {
@@ -104,17 +114,34 @@ impl Database {
         if self.groups.lock().contains_key(&to) || !self.unfinished.lock().insert(to) {
             return Err(DatabaseError::NoCopy);
         }
-        let copied = self.copy_group(from, &group, &self.directory.groups(), self.log(), to);
-        let copied = copied.map(|(position, _)| position);
-        let copied = copied.and_then(|position| match position == last {
-            true => self.name_copy(&group, to, identity),
-            false => Err(DatabaseError::NoCopy),
-        });
+        let copy = || {
+            // If the process ends before the copy is complete, the note keeps the next one from using it.
+            self.directory.leave_group(to)?;
+            let groups = self.directory.groups();
+            if self.copy_group(from, &group, &groups, self.log(), to)?.0 != last {
+                return Err(DatabaseError::NoCopy);
+            }
+            self.name_copy(&group, to, identity)?;
+            Ok(self.directory.keep_group(to)?)
+        };
+        let copied = copy();
         if copied.is_err() {
             self.discard(to, &group.name());
             self.unfinished.lock().remove(&to);
         }
         copied
+    }
+
+    /// Removes the selected copies that this member made on an order, unless they are on the list and open by now.
+    pub(super) fn give_up_ordered_copies(&self, is_selected: impl Fn(GroupId) -> bool) {
+        let _opening = self.opening.lock();
+        let unfinished = self.unfinished.lock().clone();
+        for id in unfinished.into_iter().filter(|id| is_selected(*id)) {
+            if self.graph_of(id).is_none() {
+                self.discard(id, &format!("of group {id}"));
+                self.unfinished.lock().remove(&id);
+            }
+        }
     }
 
     /// Says who the copy of a graph is that nobody has open.

@@ -7,6 +7,7 @@
 //! them. That a leader is gone is then noticed by the group of `system`, or by the members' exchange of their status.
 
 use super::Leader;
+use super::fork_copies::CopyOrder;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,10 +71,10 @@ impl Database {
     fn place(&self, seen: &mut Seen) -> Result<(), DatabaseError> {
         let version = self.system.graph().latest();
         let followed = match seen.version == Some(version) {
-            true => Ok(()),
+            true => Ok(false),
             false => self.follow_list(),
         };
-        if followed.is_ok() && seen.version != Some(version) {
+        if matches!(followed, Ok(true)) {
             seen.sharing = registry::sharing_parents(&self.engine, self.system.graph())?;
             seen.version = Some(version);
         }
@@ -82,8 +83,13 @@ impl Database {
             (registry::members(system)?, self.holders.get(system)?)
         };
         let leader = self.leader(self.system.graph());
+        let former = seen.leader.replace(leader).unwrap_or(Leader::Unknown);
+        if former != leader && former != Leader::Unknown {
+            // The member that ordered them may never say that its fork has failed.
+            self.give_up_ordered_copies(|_| true);
+        }
         match leader {
-            _ if seen.leader.replace(leader).unwrap_or(Leader::Unknown) == leader => {}
+            _ if former == leader => {}
             Leader::Here => tracing::info!("this member leads the cluster"),
             Leader::Elsewhere(member) => {
                 tracing::info!(%member, "another member leads the cluster")
@@ -187,7 +193,7 @@ impl Database {
             }
         }
         self.transfer_all(transfers);
-        followed
+        followed.map(drop)
     }
 
     /// Hands groups to other members, all at the same time: each takes a heartbeat, and writes wait for it.
@@ -238,22 +244,50 @@ impl Database {
     }
 
     /// Opens the graphs there are, and removes those that were dropped. One that cannot be opened does not keep it from
-    /// the others.
-    fn follow_list(&self) -> Result<(), DatabaseError> {
+    /// the others. Returns false if files are left to be removed when the cluster has a leader again.
+    fn follow_list(&self) -> Result<bool, DatabaseError> {
         let mut followed = Ok(());
         for info in self.stored_graphs()? {
             followed = self.follow_listed(GroupId(info.group)).and(followed);
         }
-        let _opening = self.opening.lock();
-        // Of some only files are there: of those that were dropped while this member was off.
+        let is_done = self.remove_dropped()?;
+        followed.map(|()| is_done)
+    }
+
+    /// Removes what this member has of dropped graphs, and of forks that have failed. Returns false if that has to wait.
+    fn remove_dropped(&self) -> Result<bool, DatabaseError> {
+        let suspects = self.dropped_with_files()?;
+        if suspects.is_empty() {
+            return Ok(true);
+        }
+        // A fork counts as dropped until it is listed, and this member may not have heard of that commit yet.
+        let system = self.system.graph();
+        if self.leader(system) == Leader::Unknown || self.catch_up(system).is_err() {
+            return Ok(false);
+        }
+        let opening = self.opening.lock();
+        let mut dropped = self.dropped_with_files()?;
+        dropped.retain(|it| suspects.contains(it));
+        let mut were_closed = Vec::new();
+        for (id, name) in dropped {
+            were_closed.extend(self.graph_of(id).is_none().then_some(id));
+            self.discard(id, &name);
+        }
+        drop(opening);
+        // This member may have been making them when its process ended, and the others keep their copies until they are told.
+        for id in were_closed.into_iter().filter(|_| self.leads()) {
+            self.others.tell(&CopyOrder::Drop(id.0));
+        }
+        Ok(true)
+    }
+
+    /// The groups that are off the list, have files here, and are not being made. Some were dropped while this member was off.
+    fn dropped_with_files(&self) -> Result<Vec<(GroupId, Arc<str>)>, DatabaseError> {
         let there: HashSet<_> = self.directory.all_groups()?.into_iter().collect();
         let unfinished = self.unfinished.lock().clone();
-        for (id, name) in registry::dropped(self.system.graph())? {
-            if there.contains(&id) && !unfinished.contains(&id) {
-                self.discard(id, &name);
-            }
-        }
-        followed
+        let mut dropped = registry::dropped(self.system.graph())?;
+        dropped.retain(|(id, _)| there.contains(id) && !unfinished.contains(id));
+        Ok(dropped)
     }
 
     /// Opens the graph of a group under the name that it has now. The lock is taken for each, so that a graph that a client
