@@ -196,6 +196,15 @@ impl CatchUp for Copy {
         Ok(cleared.map_err(|reason| GraphError::NotCaughtUp { reason })?)
     }
 
+    fn confirm_catalog(&self) -> Result<(), QueryError> {
+        let database = self.cluster.database();
+        let is_current = || database.catch_up(database.system_graph()).is_ok();
+        match (!self.is_system || self.graph.is_leading()) && is_current() {
+            true => Ok(()),
+            false => Err(CommitError::NotLeading.into()),
+        }
+    }
+
     fn consistency(&self) -> Consistency {
         *self.consistency.lock()
     }
@@ -229,9 +238,8 @@ impl Target {
     /// The same for a statement that has reached the graph's leader already.
     ///
     /// # Errors
-    /// If the graph has left this member for it, so that the transaction has to be run again; and see [`Self::confirm_lead_for`].
+    /// If the graph has left this member for it, so that the transaction has to be run again.
     pub fn check_leader_for(&self, text: &str, options: &RunOptions) -> Result<(), Failure> {
-        self.confirm_lead_for(text, options)?;
         let is_led_here = !options.is_read_only && self.graph.is_leading();
         if is_led_here && self.recall_for(text) && !self.graph.is_leading() {
             let message = format!(
@@ -241,28 +249,6 @@ impl Target {
             return Err(Failure::new(ErrorCode::Unavailable, message));
         }
         Ok(())
-    }
-
-    /// Keeps a statement that administers from running on an outdated `system`, which a member without a majority still lets others
-    /// read. The statement might find nothing to revoke there, and report success.
-    ///
-    /// # Errors
-    /// If the statement administers, and no majority confirms that this member leads the cluster.
-    pub fn confirm_lead_for(&self, text: &str, options: &RunOptions) -> Result<(), Failure> {
-        let may_write = !options.is_read_only && options.as_of.is_none();
-        let Some(cluster) = self
-            .cluster
-            .as_ref()
-            .filter(|_| self.is_system && may_write)
-        else {
-            return Ok(());
-        };
-        let database = cluster.database();
-        let is_confirmed = || self.graph.is_leading() && database.catch_up(&self.graph).is_ok();
-        match database.engine().changes_catalog(&self.graph, text) && !is_confirmed() {
-            true => Err(failures::of_query(&CommitError::NotLeading.into(), "")),
-            false => Ok(()),
-        }
     }
 
     /// Catches up with the aliases, and checks that the name still stands for this graph.

@@ -142,6 +142,7 @@ fn a_member_without_a_majority_gives_no_final_verdict_on_users_or_graphs() {
     cluster.members[(follower + 1) % 3].kill();
     for (graph, text) in [
         ("system", "REVOKE ROLE editor FROM ben"),
+        ("main", "REVOKE ROLE editor FROM ben"),
         ("system", "DROP USER cleo IF EXISTS"),
         ("system", "DROP USER cleo"),
         ("young", "RETURN 1"),

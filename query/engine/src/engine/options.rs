@@ -66,6 +66,15 @@ pub trait CatchUp: Debug + Send + Sync {
         Ok(())
     }
 
+    /// Makes sure that this member's graph `system` is current, before a statement administers. On an outdated one the statement
+    /// might find nothing to revoke, and report success.
+    ///
+    /// # Errors
+    /// No majority confirms it.
+    fn confirm_catalog(&self) -> Result<(), QueryError> {
+        Ok(())
+    }
+
     /// What the copy was sure to have when it had caught up last.
     fn consistency(&self) -> Consistency {
         Consistency::Linearizable

@@ -603,12 +603,7 @@ impl Worker {
         let (autocommit, options) = match &self.transaction {
             Some(_) => (None, None),
             None => match self.prepare(&run.extra) {
-                Ok((target, options, identity)) => {
-                    if let Err(failure) = target.confirm_lead_for(&run.query, &options) {
-                        return failed(&self.outbox, failure);
-                    }
-                    (Some((target, identity)), Some(options))
-                }
+                Ok((target, options, identity)) => (Some((target, identity)), Some(options)),
                 Err(failure) => return failed(&self.outbox, failure),
             },
         };

@@ -116,6 +116,7 @@ impl Run<'_> {
         if prepared.mode == Some(StatementMode::Explain) {
             return self.explain(graph, sink);
         }
+        self.confirm_catalog()?;
         prepared.announce(sink)?;
         if prepared.plan.access != Access::Read && options.protects_data() {
             return Err(options.refusal_of_writes());
@@ -192,6 +193,7 @@ impl Run<'_> {
         if prepared.plan.commits {
             return Err(within_transaction());
         }
+        self.confirm_catalog()?;
         let times = [now, transaction.started_us];
         let is_reading = prepared.plan.access == Access::Read;
         if !is_reading && prepared.plan.view.is_some() {
@@ -244,6 +246,17 @@ impl Run<'_> {
                 let outcome = self.statement(writes, Some(statement), times, &mut deliver(sink))?;
                 Ok(self.summary(Some(outcome), None))
             }
+        }
+    }
+
+    /// Keeps a statement that administers from running on an outdated graph `system`, whichever graph it was sent to.
+    fn confirm_catalog(&self) -> Result<(), QueryError> {
+        let may_write = !self.options.is_read_only && self.options.as_of.is_none();
+        match &self.options.catch_up {
+            Some(copy) if may_write && self.prepared.plan.changes_catalog() => {
+                self.limits.wait(|| copy.confirm_catalog())?
+            }
+            _ => Ok(()),
         }
     }
 
