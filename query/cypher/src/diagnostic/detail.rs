@@ -183,6 +183,8 @@ details! {
     UnknownPropertyKey = "W0103", SyntaxError, CompileTime;
     /// A private answer counts only some of the rows of each unit.
     ContributionsLimited = "W0105", SyntaxError, CompileTime;
+    /// A revocation has found nothing to remove.
+    NothingRevoked = "W0106", SyntaxError, CompileTime;
 }
 
 impl fmt::Display for Detail {

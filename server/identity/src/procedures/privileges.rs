@@ -65,10 +65,27 @@ pub(super) fn entries() -> Vec<Entry> {
                     Some("DENY") => &["DENY"],
                     Some(_) => return Err(RuntimeError::argument("`only` is 'GRANT' or 'DENY'").into()),
                 };
-                Ok(call.directory.remove_privileges(call.actor(), effects, &privileges(call)?)?)
+                revoking(call, || Ok(call.directory.remove_privileges(call.actor(), effects, &privileges(call)?)?))
             }),
         columns.into_iter().fold(list, |entry, name| entry.gives(name, Type::String)).rows(rows),
     ]
+}
+
+/// Runs a revocation, and warns if it has changed nothing. Its caller may take a right for gone that was granted in other words.
+pub(super) fn revoking(
+    call: &Call<'_, '_>,
+    revoke: impl FnOnce() -> Result<(), QueryError>,
+) -> Result<(), QueryError> {
+    let system = call.directory.database().system_graph();
+    let before = system.latest();
+    revoke()?;
+    if system.latest() == before {
+        let text = "nothing was revoked, because no role or privilege is granted in exactly these terms; see SHOW USERS and SHOW PRIVILEGES";
+        call.context
+            .drawn
+            .remark(Detail::NothingRevoked, text.to_owned());
+    }
+    Ok(())
 }
 
 /// Grants or denies. A name that no element has is allowed, because rules may precede the data, but a misspelt denial hides

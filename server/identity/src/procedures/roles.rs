@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use retrograph_engine::Needs;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
+use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::value::Value;
 
-use super::entry::{Entry, texts};
+use super::entry::{Call, Entry, texts};
 use super::if_there;
+use super::privileges::revoking;
 use crate::ForUsers;
 use crate::{Actions, Grant, RoleGrant};
 
@@ -66,11 +67,13 @@ pub(super) fn entries() -> Vec<Entry> {
             "role.allow",
             "Adds actions to what roles allow on graphs.",
             Actions::with,
+            |_, grant| grant(),
         ),
         change(
             "role.disallow",
             "Takes actions from what roles allow on graphs.",
             Actions::without,
+            |call, revoke| revoking(call, revoke),
         ),
         Signature::new(Needs::ADMINISTER, "role.assign", "Gives users roles.")
             .takes("role", Type::Any)
@@ -84,7 +87,7 @@ pub(super) fn entries() -> Vec<Entry> {
             .takes("user", Type::Any)
             .does(|call| {
                 let (roles, users) = (call.arguments.names(0)?, call.arguments.names(1)?);
-                Ok(call.directory.unassign_all(call.actor(), &users, &roles)?)
+                revoking(call, || Ok(call.directory.unassign_all(call.actor(), &users, &roles)?))
             }),
         Signature::new(Needs::INSPECT, "role.list", "The roles and what each allows on a graph.")
             .gives("role", Type::String)
@@ -130,6 +133,7 @@ fn change(
     name: &'static str,
     description: &'static str,
     how: fn(Actions, Actions) -> Actions,
+    run: fn(&Call<'_, '_>, &dyn Fn() -> Result<(), QueryError>) -> Result<(), QueryError>,
 ) -> Entry {
     Signature::new(Needs::ADMINISTER, name, description)
         .takes("role", Type::Any)
@@ -139,9 +143,11 @@ fn change(
             let (roles, graphs) = (call.arguments.names(0)?, call.graphs(1)?);
             let actions = call.arguments.actions(2)?;
             let changed = |before: Actions| how(before, actions);
-            Ok(call
-                .directory
-                .change_grants(call.actor(), &roles, &graphs, changed)?)
+            run(call, &|| {
+                Ok(call
+                    .directory
+                    .change_grants(call.actor(), &roles, &graphs, changed)?)
+            })
         })
 }
 

@@ -28,7 +28,7 @@ const WARNING: &str = "WARNING";
 const INFORMATION: &str = "INFORMATION";
 
 /// The first one also stands for those that are not listed.
-static KINDS: [Kind; 8] = [
+static KINDS: [Kind; 9] = [
     Kind {
         detail: Detail::UnknownLabel,
         code: "Neo.ClientNotification.Statement.UnknownLabelWarning",
@@ -100,6 +100,15 @@ static KINDS: [Kind; 8] = [
         class: "GENERIC",
         gql_status: "01000",
         condition: "warn: contributions are limited",
+    },
+    Kind {
+        detail: Detail::NothingRevoked,
+        code: "Neo.ClientNotification.Security.CommandHasNoEffect",
+        title: "The revocation has no effect.",
+        severity: WARNING,
+        class: "SECURITY",
+        gql_status: "01000",
+        condition: "warn: nothing was revoked",
     },
 ];
 
