@@ -174,3 +174,23 @@ fn a_repetition_that_fails_on_its_first_run_says_that_it_was_committed() {
             .contains("ConstraintValidationFailed")
     );
 }
+
+#[test]
+fn a_repetition_returns_no_rows_of_changes_that_are_not_stored() {
+    let cluster = Cluster::of_three();
+    let mut client = cluster.connect(1);
+    let mut count = || {
+        let text = "MERGE (c:Counter) SET c.n = coalesce(c.n, 0) + 1 RETURN c.n";
+        let mut statement = run(text, Mode::Write);
+        statement
+            .extra
+            .metadata
+            .insert("token".to_owned(), "one".into());
+        client.ask(statement).expect("sent");
+        client.answer().map(drop).map_err(|error| error.to_string())
+    };
+    assert_eq!(count(), Ok(()));
+    assert!(count().unwrap_err().contains("was committed as version"));
+    let counted = cluster.query(0, "MATCH (c:Counter) RETURN c.n").success();
+    assert_eq!(counted, "c.n\n1\n");
+}

@@ -119,6 +119,8 @@ pub struct OpenTransaction {
     opening: Mutex<Option<Opening>>,
     /// Whether the caller was told which version it reads, so that it has to remain that one.
     is_version_told: AtomicBool,
+    /// Whether a statement with columns has ended after something was written.
+    has_shown_writes: AtomicBool,
     contended: Arc<Contended>,
 }
 
@@ -211,6 +213,12 @@ impl OpenTransaction {
                     let is_over = || token.is_cancelled();
                     let commit = options.commit_of(&transaction)?;
                     let committed = attempts.commit(transaction, commit, &is_over);
+                    if let Ok(committed) = &committed
+                        && attempts.was_repetition()
+                        && self.has_shown_writes.into_inner()
+                    {
+                        return Err(run::lost_result(committed.version));
+                    }
                     let lost = matches!(&committed, Err(error) if error.is_write_conflict());
                     if committed.is_err() {
                         graph.check_in_use()?;
@@ -538,6 +546,7 @@ impl Engine {
             attempts: Mutex::new(graph.attempts(HONOURED_MAX)),
             opening: Mutex::default(),
             is_version_told: AtomicBool::new(false),
+            has_shown_writes: AtomicBool::new(false),
             contended: Arc::clone(&self.contended),
         })
     }
@@ -638,7 +647,11 @@ impl Engine {
             is_anew: options.is_anew,
             is_stated: options.is_stated,
         };
-        told(graph, run.within(transaction, graph, now, sink))
+        let ran = run.within(transaction, graph, now, sink);
+        if !run.prepared.slots.is_empty() && transaction.has_written() {
+            transaction.has_shown_writes.store(true, Ordering::Relaxed);
+        }
+        told(graph, ran)
     }
 
     /// The forms in a text whose answers have been corrected since some semantics, so that their receipts may not replay.

@@ -207,6 +207,7 @@ impl Leader {
                 });
             }
         };
+        attempts.was_repetition = matches!(sequenced, Sequenced::Before(_));
         self.finish(graph, token.as_ref(), sequenced)
     }
 

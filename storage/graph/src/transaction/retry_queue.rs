@@ -196,6 +196,7 @@ pub struct Attempts {
     /// The last commit that the next attempt has to see, and the leadership that made it.
     lost_to: Option<(Arc<Leader>, Version)>,
     began: Instant,
+    pub(crate) was_repetition: bool,
 }
 
 impl Attempts {
@@ -237,6 +238,12 @@ impl Attempts {
             self.leave();
         }
         committed
+    }
+
+    /// Whether the last commit was skipped, because one with its idempotency token had taken place.
+    #[must_use]
+    pub const fn was_repetition(&self) -> bool {
+        self.was_repetition
     }
 
     /// What the last attempt wanted that lost, if any did.
@@ -341,6 +348,7 @@ impl Graph {
             wants: None,
             lost_to: None,
             began: Instant::now(),
+            was_repetition: false,
         }
     }
 

@@ -104,6 +104,17 @@ struct Outcome {
 /// A transaction, the number of a statement in it, and what its changes are charged to.
 type Writer<'w> = (&'w Transaction, u16, &'w Reservation);
 
+/// The error for the repetition of a write that returns rows. They describe changes that are not stored.
+pub(super) fn lost_result(version: Version) -> QueryError {
+    let message = format!(
+        "the write with this token was committed as version {version}, but its result is lost; the rows of a repetition \
+         would describe changes that are not stored"
+    );
+    RuntimeError::argument(message)
+        .with_code(retrograph_errors::ErrorCode::CommitOutcomeUnknown)
+        .into()
+}
+
 impl Run<'_> {
     /// Runs the statement by itself.
     pub fn alone(
@@ -554,6 +565,9 @@ impl Run<'_> {
         })?;
         if let Some(ticket) = ticket {
             ticket.leave();
+        }
+        if attempts.was_repetition() && width > 0 {
+            return Err(lost_result(committed.version));
         }
         if !held.is_empty() {
             let read = graph
