@@ -137,6 +137,13 @@ fn find<'p>(
         let earlier = plan
             .snapshot(timeline, SYSTEM_GROUP, target)
             .filter(|snapshot| target.admits(snapshot));
+        // A recovery drops the graphs that its member lacks, and the backups of these belong to the timeline before it.
+        let time = system
+            .graph
+            .version_time(version)
+            .map_err(BackupError::graph(SYSTEM))?;
+        let former = plan.system(Target::Moment(AsOf::Time(time))).ok();
+        let earlier = earlier.or(former.filter(|snapshot| target.admits(snapshot)));
         drop(system);
         let system = replayed(
             workshop,
