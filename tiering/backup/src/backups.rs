@@ -513,6 +513,17 @@ impl Repositories for Backups {
         self.write_to_all(move |repository| repository.record_erasures(&orders))
     }
 
+    fn listed_erasures(&self) -> Result<Vec<retrograph_graph::redaction::Order>, RepositoryError> {
+        let (access, mut orders) = (&self.options.access, Vec::new());
+        for url in self.all_repositories() {
+            if Repository::exists(&url, &access.credentials()?)? {
+                let key = RepositoryKey::read(&access.key_path(self.database.path()))?;
+                orders.extend(Repository::open(&url, &access.credentials()?, key)?.erasures()?);
+            }
+        }
+        Ok(orders)
+    }
+
     fn remainders(&self, before: SystemTime) -> Vec<Remainder> {
         let urls = self.known_repositories().into_iter();
         urls.filter_map(|url| self.remainder_in(&url, before))

@@ -97,7 +97,7 @@ impl Repository {
 
 impl Backups {
     /// The configured repository, and all others that this member has backed up to.
-    pub(crate) fn known_repositories(&self) -> Vec<String> {
+    pub(crate) fn all_repositories(&self) -> Vec<String> {
         let mut urls = self.successes.urls();
         let configured = self
             .status
@@ -106,6 +106,12 @@ impl Backups {
         urls.extend(configured.map(str::to_owned));
         urls.sort();
         urls.dedup();
+        urls
+    }
+
+    /// The same, unless the database is a copy, which leaves them alone.
+    pub(crate) fn known_repositories(&self) -> Vec<String> {
+        let mut urls = self.all_repositories();
         urls.retain(|_| !self.database.is_unconfirmed());
         urls
     }

@@ -207,6 +207,26 @@ fn every_restore_applies_the_erasure_and_a_prune_makes_it_final() {
         assert!(!site.texts(graph).contains(NAME));
         site.assert_verified(graph);
     }
+    for (site, graph) in [(&site, "again"), (&restored, "g")] {
+        let graph = site.database.graph(graph).unwrap();
+        let files = &graph.tiers().files;
+        assert!(!files.is_empty());
+        assert!(
+            files
+                .iter()
+                .all(|file| !graph.has_removed_rows(file).unwrap())
+        );
+    }
+    let named = restored.database.graph("g").unwrap().tiers();
+    for copy in restored.database.cold_copies().unwrap() {
+        assert!(
+            named
+                .files
+                .iter()
+                .any(|file| copy.ends_with(file.copy_name())),
+            "{copy:?} has the erased name"
+        );
+    }
     site.resumed();
     site.back_up();
     site.repository()
@@ -220,6 +240,28 @@ fn every_restore_applies_the_erasure_and_a_prune_makes_it_final() {
             .iter()
             .all(|file| !graph.has_removed_rows(file).unwrap())
     );
+}
+
+#[test]
+fn a_cold_store_that_is_not_mounted_delays_finality() {
+    let site = with_plain_people();
+    site.move_to_cold("g", Version(5));
+    let (store, volume) = (site.path("cold"), site.path("volume"));
+    fs::rename(&store, &volume).unwrap();
+    fs::create_dir(&store).unwrap();
+    let request = "CALL erasure.request('g', 'MATCH (p:Person {id: 1}) RETURN p', {properties: ['name']}) YIELD state";
+    for text in [request, "CALL erasure.resume() YIELD state"] {
+        assert_ne!(site.ask(Some("root"), "g", text).as_deref(), Ok("final"));
+    }
+    assert_eq!(
+        fs::read_dir(&store).unwrap().count(),
+        0,
+        "the mount point was written to"
+    );
+    fs::remove_dir(&store).unwrap();
+    fs::rename(&volume, &store).unwrap();
+    site.redact();
+    assert_eq!(site.names("g"), "Omar Veld;null");
 }
 
 #[test]

@@ -367,7 +367,9 @@ fn recover(data: &Path) -> Result<(), Failure> {
     terminal::remark(&format!(
         "{} is the only member of a new cluster now. What was acknowledged later is lost:{}\n\
          The numbers of the lost versions are given again, so their bookmarks are refused, and the ledgers have new names.\n\
-         Start it with `retrograph serve`; others join with its new {}.",
+         Start it with `retrograph serve`; others join with its new {}.\n\
+         Later revocations, legal holds and erasures may be lost too, so it admits only administrators until you have repeated them \
+         and run `retrograph restore confirm`.",
         data.display(),
         kept.collect::<String>(),
         path_of(data, AUTHORITY).display()

@@ -557,11 +557,24 @@ fn one_survivor_goes_on_as_a_new_cluster() {
         .retrograph
         .run(&["cluster", "recover"]);
     assert!(
-        recovered.err.contains("neo4j: up to version"),
+        [
+            "neo4j: up to version",
+            "system: up to version",
+            "restore confirm"
+        ]
+        .iter()
+        .all(|it| recovered.err.contains(it)),
         "{recovered:?}"
     );
     recovered.success();
     cluster.members[survivor].start();
+    // It may lack revocations, so it is a copy until it is confirmed.
+    for is_copy in [true, false] {
+        let outdated = cluster
+            .run(survivor, &["restore", "confirm", "--output", "csv"])
+            .success();
+        assert_eq!(outdated.contains("users"), is_copy, "{outdated}");
+    }
     cluster.query(survivor, "CREATE (:N)").success();
     // Version 2 is another one now.
     let kept = format!("{}1", lost.strip_suffix('2').expect("it is of version 2"));

@@ -116,6 +116,12 @@ pub trait Repositories: Send + Sync {
     /// A repository cannot be written.
     fn record_erasures(&self) -> Result<(), RepositoryError>;
 
+    /// The erasures that the same repositories list.
+    ///
+    /// # Errors
+    /// A repository cannot be read.
+    fn listed_erasures(&self) -> Result<Vec<retrograph_graph::redaction::Order>, RepositoryError>;
+
     /// Those of the same repositories that still have something from before an instant, or cannot be read.
     fn remainders(&self, before: SystemTime) -> Vec<Remainder>;
 

@@ -1,8 +1,8 @@
-//! A database that was restored as a whole is a copy until an administrator confirms it. The original may still be running, and
+//! A database that was restored as a whole, or recovered from one member, is a copy until an administrator confirms it. The original may still be running, and
 //! whatever happened after the backup is missing, such as revocations and legal holds.
 //!
 //! ```text
-//! (:Restore {time, through, confirmed, scratch})   one for each restore; microseconds since 1970
+//! (:Restore {time, through, confirmed, scratch, recovered})   one for each restore; microseconds since 1970
 //! (:UnconfirmedHolds)                              no history is given up and no key destroyed; earlier releases know only this
 //! ```
 
@@ -11,11 +11,12 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 use retrograph_engine::functions::Procedure;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
+use retrograph_engine::{Needs, QueryError, RuntimeError};
 use retrograph_graph::ids::SystemTime;
 use retrograph_graph::value::Value;
 use retrograph_graph::{CommitInfo, Graph, GraphRead};
 
+use crate::REPOSITORIES_FILE;
 use crate::database::{Database, DatabaseError};
 use crate::procedures::{author, open};
 use crate::registry::{self, GraphInfo, RegistryError, doing, key, nodes, property};
@@ -34,14 +35,17 @@ pub struct Restoration {
     is_confirmed: bool,
     /// Whether it is the temporary copy of a drill or a check.
     is_scratch: bool,
+    /// Whether it is what one member had of a cluster. No repository was read for it.
+    is_recovered: bool,
 }
 
 impl Restoration {
     fn last(read: &GraphRead) -> Result<Option<Self>, RegistryError> {
-        let keys = ["time", "through", "confirmed", "scratch"].map(|name| key(read, name));
+        let keys =
+            ["time", "through", "confirmed", "scratch", "recovered"].map(|name| key(read, name));
         let mut all = Vec::new();
         for node in nodes(read, "Restore")? {
-            let [time, through, confirmed, scratch] =
+            let [time, through, confirmed, scratch, recovered] =
                 keys.map(|key| property(read, node.into(), key));
             let (Value::Int(time), Value::Int(through)) = (time?, through?) else {
                 return Err(RegistryError::Malformed(node));
@@ -51,6 +55,7 @@ impl Restoration {
                 through: SystemTime(through),
                 is_confirmed: !confirmed?.is_null(),
                 is_scratch: scratch? == Value::Bool(true),
+                is_recovered: recovered? == Value::Bool(true),
             });
         }
         Ok(all.into_iter().max_by_key(|restoration| restoration.time))
@@ -138,10 +143,20 @@ impl Database {
 
     /// Records that the database has just been restored, with every commit of `system` up to an instant.
     pub(super) fn record_restore(&self, through: Option<SystemTime>) -> Result<(), RegistryError> {
+        self.record_copy(through, "")
+    }
+
+    /// The same for a cluster that has been recovered from one member.
+    pub(crate) fn record_recovery(&self, through: SystemTime) -> Result<(), RegistryError> {
+        self.record_copy(Some(through), ", recovered: true")
+    }
+
+    fn record_copy(&self, through: Option<SystemTime>, more: &str) -> Result<(), RegistryError> {
         let system = self.system.graph();
         let through = through.unwrap_or_else(|| system.applied().time);
-        let text =
-            format!("CREATE (:Restore {{time: $time, through: $through}}) MERGE (:{UNCONFIRMED})");
+        let text = format!(
+            "CREATE (:Restore {{time: $time, through: $through{more}}}) MERGE (:{UNCONFIRMED})"
+        );
         let parameters = [("time", system.now().max(through)), ("through", through)];
         let by = doing(
             registry::own(),
@@ -275,6 +290,23 @@ impl Database {
         CORE.into_iter().chain(declared).map(row).collect()
     }
 
+    /// Carries out the erasures that the lost members of a cluster have recorded in its repositories.
+    fn repeat_lost_erasures(&self) -> Result<(), QueryError> {
+        let Some(repositories) = self.repositories() else {
+            let message = "a recovered cluster is confirmed at its running server, which repeats the erasures that its repositories \
+                           list; start the server first";
+            return Err(RuntimeError::argument(message).into());
+        };
+        let orders = repositories.listed_erasures().map_err(|error| {
+            let cause = retrograph_errors::chain(&*error);
+            RuntimeError::argument(format!(
+                "the erasures that a repository lists cannot be read: {cause}; if that repository is gone, remove it from the setting \
+                 `backup.url` and from the file `{REPOSITORIES_FILE}` in the data directory, and restart the server"
+            ))
+        })?;
+        self.take_over_erasures(orders)
+    }
+
     /// Makes a restored database the one that counts. Nothing happens in another database.
     ///
     /// # Errors
@@ -285,6 +317,9 @@ impl Database {
         }
         let hooks = self.after_restore.hooks.read().clone();
         let tell = |moment| hooks.iter().try_for_each(|hook| hook(self, moment));
+        if self.unconfirmed()?.is_some_and(|it| it.is_recovered) {
+            self.repeat_lost_erasures()?;
+        }
         tell(Confirmation::Coming)?;
         let text = format!(
             "CALL () {{ MATCH (u:{UNCONFIRMED}) DELETE u }} MATCH (r:Restore) WHERE r.confirmed IS NULL SET r.confirmed = $now"

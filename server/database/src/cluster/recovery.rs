@@ -19,9 +19,9 @@ use super::member::{Member, MemberIdentity};
 use super::uncommitted::{self, Dropped};
 use super::{FIRST_ELECTION_TIME, PAUSE};
 use crate::data_dir::{DataDir, DataDirError, write_durably};
-use crate::database::{Database, DatabaseError, OpenOptions, Turning};
+use crate::database::{Database, DatabaseError, OpenOptions, SYSTEM, Turning};
 use crate::health::report;
-use crate::registry;
+use crate::registry::{self, SYSTEM_GROUP};
 
 /// It is there while a recovery runs, so that one that was killed is not served under the old identity.
 const UNFINISHED_FILE: &str = "RECOVERING";
@@ -112,7 +112,8 @@ pub struct Recovered {
 impl Database {
     /// Makes a new cluster of one member whose others are gone for good. It keeps what it has; what the others
     /// acknowledged without it is lost, so they must not run any more. Its graphs begin new incarnations, because the
-    /// numbers of the lost versions are given again. Returns what is left of each graph.
+    /// numbers of the lost versions are given again. The database may lack revocations, holds and erasures, so it is a copy until it
+    /// is [confirmed](Self::confirm_restore). Returns what is left of each graph.
     ///
     /// # Errors
     /// If it belongs to no cluster, or another process has it open.
@@ -152,6 +153,14 @@ impl Database {
         if !database.sets_up() {
             return Err(DatabaseError::NoLeader);
         }
+        let system = database.system.graph();
+        let (version, time) = (system.latest(), system.applied().time);
+        let mut graphs = vec![Recovered {
+            graph: SYSTEM.into(),
+            version,
+            time,
+            dropped_entries: dropped.get(&SYSTEM_GROUP).copied().unwrap_or(0),
+        }];
         // Before the others are gone: then this member is to hold all graphs, also those that it never had.
         let copied = database.directory.all_groups()?;
         for info in database.stored_graphs()? {
@@ -168,7 +177,6 @@ impl Database {
         if database.drained_members()?.contains(&id) {
             database.drain_member(id, false, registry::own())?;
         }
-        let mut graphs = Vec::new();
         for info in database.stored_graphs()? {
             let (graph, begun) = (database.stored_graph(&info)?, Instant::now());
             // It has applied its whole log, and turned, once it leads.
@@ -191,6 +199,7 @@ impl Database {
                 });
             }
         }
+        database.record_recovery(time)?;
         database.flush()?;
         fs::remove_file(&unfinished).map_err(unwritten)?;
         Ok(graphs)

@@ -107,6 +107,13 @@ pub trait ColdTier: ColdReader {
         go_on: &dyn Fn() -> bool,
     ) -> Result<(), ColdTierError>;
 
+    /// Replaces the cold files of a restored graph that have something which a redaction has removed. The members keep the new files
+    /// until the graph moves them, so no store is written.
+    ///
+    /// # Errors
+    /// A file cannot be read, or the graph cannot be written.
+    fn keep_redacted(&self, holder: &Holder) -> Result<(), ColdTierError>;
+
     /// Deletes the files that are due in the stores of some graphs, and in the [former stores](Database::former_cold_stores).
     /// Returns the stores that still have a file which was replaced or dropped before an instant.
     ///
@@ -176,6 +183,25 @@ impl Database {
     /// Their folder cannot be read.
     pub fn cold_copies(&self) -> io::Result<Vec<PathBuf>> {
         copies_in(&self.path().join(COLD_FOLDER))
+    }
+
+    /// Removes the copies of cold files that no graph names any more.
+    pub(crate) fn remove_unneeded_copies(&self) -> Result<(), DatabaseError> {
+        let (folder, mut needed) = (self.path().join(COLD_FOLDER), Vec::new());
+        for info in self.held_graphs()? {
+            self.graph(&info.name)?;
+        }
+        // A copy that is being made is open, and not on the list yet.
+        for group in self.groups.lock().values() {
+            let tiers = group.graph().tiers();
+            needed.extend(tiers.in_stores().map(|file| folder.join(file.copy_name())));
+        }
+        let remove = || {
+            let mut copies = self.cold_copies()?;
+            copies.retain(|copy| !needed.contains(copy));
+            copies.iter().try_for_each(fs::remove_file)
+        };
+        Ok(remove().map_err(|error| DataDirError::io("remove", &folder, error))?)
     }
 
     /// Gives a backup directory its own copy of each cold file of a graph.

@@ -147,7 +147,12 @@ impl Database {
 
         // Nobody knows of it yet, and others need not wait.
         let made = copied.and_then(|fork| {
-            self.adopt_cold_files((info.group, &fork), source, cold_place.as_ref(), &by)?;
+            // No file with an erased value is put back into a store. The graph moves its files there after the redaction.
+            let has_erased =
+                !std::ptr::eq(self, source) && self.has_erased(&fork, source).map_err(erasing)?;
+            let members = has_erased.then(|| ColdPlace::at(MEMBERS));
+            let place = members.as_ref().or(cold_place.as_ref());
+            self.adopt_cold_files((info.group, &fork), source, place, &by)?;
             // The holds of a parent stay with it. A restored graph is the same graph, and keeps them.
             for hold in fork.holds().iter().filter(|_| std::ptr::eq(self, source)) {
                 fork.release_hold(&hold.id)
@@ -155,6 +160,9 @@ impl Database {
             }
             let last = fork.latest();
             self.repeat_erasures(&fork, source).map_err(erasing)?;
+            if has_erased && self.is_unconfirmed() {
+                self.remove_unneeded_copies()?;
+            }
             if let Some(version) = version.filter(|version| *version < last) {
                 self.bring_back(&fork, version, &by).map_err(failed)?;
             }

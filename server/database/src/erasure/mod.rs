@@ -126,18 +126,56 @@ impl Database {
         Ok(graph.redact(order, quoting, &by)?)
     }
 
+    /// The erasures that concern a copy of a graph of `source` in this database.
+    fn orders_for_copy(&self, source: &Self) -> Result<Vec<Order>, QueryError> {
+        let mut orders = self.erasure_orders()?;
+        if !std::ptr::eq(self, source) {
+            orders.extend(source.erasure_orders()?);
+        }
+        Ok(orders)
+    }
+
+    /// Whether a graph that is being restored has something that was erased.
+    pub(crate) fn has_erased(&self, copy: &Graph, source: &Self) -> Result<bool, QueryError> {
+        for order in self.orders_for_copy(source)? {
+            if copy.is_due(&order)? {
+                return Ok(true);
+            }
+        }
+        Ok(!copy.outdated_files().is_empty())
+    }
+
     /// Carries out the erasures of two databases in a new copy of a graph, before anybody can read the copy.
     pub(crate) fn repeat_erasures(
         &self,
         copy: &Arc<Graph>,
         source: &Self,
     ) -> Result<(), QueryError> {
-        let is_restore = !std::ptr::eq(self, source);
-        let mut orders = self.erasure_orders()?;
-        if is_restore {
-            orders.extend(source.erasure_orders()?);
+        self.repeat(
+            copy,
+            &self.orders_for_copy(source)?,
+            !std::ptr::eq(self, source),
+        )
+    }
+
+    /// Takes over the orders of repositories, and carries them out in all graphs.
+    pub(crate) fn take_over_erasures(&self, mut orders: Vec<Order>) -> Result<(), QueryError> {
+        let known = read_orders(self.path()).map_err(failed)?;
+        orders.retain(|order| known.iter().all(|it| it.encode() != order.encode()));
+        orders.extend(known);
+        write_orders(self.path(), &orders).map_err(failed)?;
+        for graph in self.graphs_with_system()? {
+            self.repeat(&graph, &orders, false)?;
         }
-        self.repeat(copy, &orders, is_restore)
+        Ok(())
+    }
+
+    fn graphs_with_system(&self) -> Result<Vec<Arc<Graph>>, QueryError> {
+        let mut graphs = vec![Arc::clone(self.system.graph())];
+        for info in self.graphs().map_err(failed)? {
+            graphs.push(self.graph(&info.name).map_err(failed)?);
+        }
+        Ok(graphs)
     }
 
     /// Carries out the erasures of a restored database in all its graphs.
@@ -146,11 +184,10 @@ impl Database {
     /// A graph cannot be read or written.
     pub fn repeat_all_erasures(&self) -> Result<(), QueryError> {
         let orders = self.erasure_orders()?;
-        self.repeat(self.system.graph(), &orders, true)?;
-        for info in self.graphs().map_err(failed)? {
-            self.repeat(&self.graph(&info.name).map_err(failed)?, &orders, true)?;
+        for graph in self.graphs_with_system()? {
+            self.repeat(&graph, &orders, true)?;
         }
-        Ok(())
+        self.remove_unneeded_copies().map_err(failed)
     }
 
     fn repeat(
@@ -163,6 +200,14 @@ impl Database {
         if is_restore {
             // The upkeep goes on with the openings that cannot be examined yet.
             self.examine_openings(graph, &|| true)?;
+            let group = self.group_number(graph);
+            if let Some(group) = group.filter(|_| !graph.outdated_files().is_empty()) {
+                let kept = self
+                    .cold_tier()
+                    .map_err(failed)?
+                    .keep_redacted(&self.cold_holder(group, graph));
+                kept.map_err(failed)?;
+            }
             graph.scrub(&|| true)?;
         }
         Ok(())

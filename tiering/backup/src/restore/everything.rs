@@ -135,7 +135,7 @@ fn is_concerned(graph: &Graph, orders: &[Order]) -> std::result::Result<bool, Gr
             return Ok(true);
         }
     }
-    Ok(!graph.unexamined_redactions()?.is_empty())
+    Ok(!(graph.unexamined_redactions()?.is_empty() && graph.outdated_files().is_empty()))
 }
 
 /// Carries the erasures out in a restored directory. Opening it begins the new incarnations, so the redactions do not continue the

@@ -54,7 +54,10 @@ impl ColdStore {
             }
         }
         for url in stores_of(&holder.graph) {
-            let objects = self.objects(&url, true)?;
+            let objects = match copies.exists() {
+                true => self.objects(&url, true)?,
+                false => self.used(&url, &holder.graph.tiers().files)?,
+            };
             hold(&objects, holder, &[])?;
             let doomed = read_lists(&objects, &names_in(&objects, TRASH)?)?;
             for file in holder

@@ -70,8 +70,7 @@ impl ColdStore {
 
     /// Looks after a store that a graph has left. Returns the lists of the database that stay.
     pub(super) fn clear(&self, database: &Database, url: &str) -> Result<Vec<String>, TierError> {
-        // A directory that is not mounted must not look like an empty store.
-        let objects = self.objects(url, false)?;
+        let objects = self.used(url, &[])?;
         let folders = objects.folders(HOLDERS)?;
         for info in database.held_graphs()? {
             if let Some(graph) = database.local_graph(info.group)?

@@ -176,7 +176,7 @@ impl ColdStore {
         let (leaves, _) = holder.graph.ledger_root();
         let stores = stores_of(&holder.graph)
             .into_iter()
-            .map(|url| self.objects(&url, true));
+            .map(|url| self.used(&url, &holder.graph.tiers().files));
         let stores = stores.collect::<Result<Vec<_>, _>>()?;
         // Two URLs can name the same place, so each store is judged by all lists and names.
         let new = stores.iter().map(|objects| hold(objects, holder, &[]));

@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use retrograph_graph::Graph;
+use retrograph_graph::cold::MEMBERS;
 use retrograph_graph::ids::SystemTime;
-use retrograph_server::{ColdPlace, Database, Remainder};
+use retrograph_server::{ColdPlace, Database, Holder, Remainder};
 
 use super::former::folder_in;
 use super::holders::{
@@ -41,7 +42,7 @@ impl ColdStore {
         let (_working, go_on) = (self.working.lock(), |_| go_on());
         // The erasure takes the replacement of the last file for the end of this work.
         for store in database.former_cold_stores()? {
-            self.leave(&graph, &self.objects(&store.url, false)?)?;
+            self.leave(&graph, &self.used(&store.url, &[])?)?;
         }
         for file in graph.outdated_files() {
             // A file is replaced where it lies, so that its store stays among those that the erasure watches.
@@ -50,6 +51,9 @@ impl ColdStore {
                 is_encrypted,
                 ..ColdPlace::at(&file.store)
             };
+            if !file.is_kept() {
+                self.used(&file.store, &graph.tiers().files)?;
+            }
             let mut mover = Mover::new(&holder, self, &place, &go_on)?;
             let has_removed_rows = graph.has_removed_rows(&file)?;
             if has_removed_rows && !file.is_kept() {
@@ -62,6 +66,18 @@ impl ColdStore {
             mover.renew(&file, has_removed_rows)?;
         }
         self.tidy(&holder)
+    }
+
+    /// See [`ColdTier::keep_redacted`](retrograph_server::ColdTier::keep_redacted).
+    pub(super) fn rewrite_on_members(&self, holder: &Holder) -> Result<(), TierError> {
+        let mut mover = Mover::new(holder, self, &ColdPlace::at(MEMBERS), &|_| true)?;
+        for file in holder.graph.outdated_files() {
+            if holder.graph.has_removed_rows(&file)? {
+                mover.renew(&file, true)?;
+            }
+        }
+        holder.graph.sweep(&|| true)?;
+        Ok(())
     }
 
     /// See [`ColdTier::remainders`](retrograph_server::ColdTier::remainders).
@@ -80,7 +96,7 @@ impl ColdStore {
         );
         let mut left = Vec::new();
         for url in urls {
-            let (staying, objects) = (self.clear(database, &url)?, self.objects(&url, true)?);
+            let (staying, objects) = (self.clear(database, &url)?, self.objects(&url, false)?);
             let id_in = |folder: &str| folder.split('-').next().map(str::to_owned);
             let is_of_graphs = |list: &&String| {
                 graphs

@@ -18,7 +18,7 @@ use retrograph_objects::Credentials;
 use retrograph_server::{COLD_FOLDER, ColdTier, Database, DatabaseError, FormerStore, TierPolicy};
 use tracing::{info, warn};
 
-use super::holders::{TRASH, names_in, writer_of};
+use super::holders::{TRASH, names_in, stores_of, writer_of};
 use super::mover::{Moved, Mover, TierError, misplaced};
 use super::store::{CacheSettings, ColdStore};
 use super::{metrics, procedures};
@@ -165,6 +165,10 @@ impl Tiering {
             return Ok(Moved::default());
         };
         database.check_cold_place(&policy.graph, place)?;
+        if stores_of(graph).contains(&place.url) {
+            // Otherwise the move would begin a new store in the place of one that is not mounted.
+            self.store.used(&place.url, &graph.tiers().files)?;
+        }
         let holder = database.cold_holder(policy.group, graph);
         let mut mover = Mover::new(&holder, &self.store, place, go_on)?;
         if let Some(until) = due(policy, graph)? {

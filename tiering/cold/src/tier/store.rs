@@ -28,6 +28,7 @@ use super::cache::Cache;
 use super::cipher::{content_bytes, content_of, stored_range};
 use super::decode::Layout;
 use super::footer::Malformed;
+use super::holders::HOLDERS;
 use super::mover::TierError;
 
 /// The bounds of the cache of decoded footers and blocks.
@@ -147,12 +148,31 @@ impl ColdStore {
 
     /// The object store at a URL. A directory is created if `creates` says so.
     pub(super) fn objects(&self, url: &str, creates: bool) -> Result<Objects, ObjectError> {
-        if let Some(known) = self.stores.lock().get(url) {
-            return Ok(known.clone());
+        let known = self.stores.lock().get(url).cloned();
+        let objects =
+            known.map_or_else(|| Objects::open(url, &self.credentials()?, creates), Ok)?;
+        if creates {
+            mark_as_used(url);
         }
-        let objects = Objects::open(url, &self.credentials()?, creates)?;
         self.stores.lock().insert(url.into(), objects.clone());
         Ok(objects)
+    }
+
+    /// The object store at a URL that has been used before. A directory that is not mounted must not look like an empty store, so it
+    /// has to have the folder of the lists, which stays when the last list is removed, or some of the `files` that it is to have.
+    pub(super) fn used(&self, url: &str, files: &[Arc<ColdFile>]) -> Result<Objects, ObjectError> {
+        let objects = self.objects(url, false)?;
+        let names = files.iter().filter(|file| *file.store == *url);
+        let mut names = names.map(|file| &*file.name).chain([HOLDERS]);
+        match directory_of(url).is_none_or(|it| names.any(|name| it.join(name).exists())) {
+            true => Ok(objects),
+            false => Err(ObjectError::Open {
+                url: url.to_owned(),
+                cause: format!(
+                    "it has no folder `{HOLDERS}`, so it is not the store that was used; mount its volume"
+                ),
+            }),
+        }
     }
 
     /// Reads a range of the content of a file.
@@ -348,6 +368,13 @@ impl ColdReader for ColdStore {
     }
 }
 
+/// Makes the folder by which a directory is [known](ColdStore::used) again. If that fails, so does the first write.
+fn mark_as_used(url: &str) {
+    if let Some(directory) = directory_of(url) {
+        let _ = std::fs::create_dir(directory.join(HOLDERS));
+    }
+}
+
 impl ColdTier for ColdStore {
     fn check(&self, place: &ColdPlace) -> Result<(), ColdTierError> {
         if place.is_of_members() {
@@ -371,7 +398,13 @@ impl ColdTier for ColdStore {
         let checked = self
             .credentials()
             .and_then(|credentials| Objects::check(&place.url, &credentials));
-        checked.map_err(|error| ColdTierError::Store(error.into()))
+        checked.map_err(|error| ColdTierError::Store(error.into()))?;
+        mark_as_used(&place.url);
+        Ok(())
+    }
+
+    fn keep_redacted(&self, holder: &Holder) -> Result<(), ColdTierError> {
+        Ok(self.rewrite_on_members(holder)?)
     }
 
     fn read_file(&self, file: &ColdFile) -> Result<Vec<u8>, ColdError> {

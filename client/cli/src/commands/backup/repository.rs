@@ -158,7 +158,8 @@ pub fn prune(
     let pruned = opened.repository.prune(keep, grace, is_dry_run)?;
     for hold in &pruned.held {
         terminal::complain(&format!(
-            "warning: legal hold {hold} keeps backups that are older than --keep"
+            "warning: legal hold {hold} keeps backups that are older than --keep; if a restore or a recovery has lost that hold, \
+             place it again where it is still needed, and delete its object in the folder `holds/` of the repository"
         ));
     }
     let backups = Value::from(Vec::from_iter(
