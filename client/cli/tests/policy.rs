@@ -145,29 +145,3 @@ fn files_saved_on_windows_are_read_alike() {
     });
     retrograph.run(&["policy", "test", &suite]).success();
 }
-
-#[test]
-fn a_revocation_that_removes_nothing_says_so() {
-    let retrograph = Retrograph::with_graph();
-    let administer = |text| retrograph.run(&["query", "system", text]);
-    administer("CREATE USER ben SET PASSWORD 'a long password'").success();
-    administer("CREATE ROLE analyst").success();
-    for (grant, revoke) in [
-        ("GRANT ROLE analyst TO ben", "REVOKE ROLE analyst FROM ben"),
-        (
-            "DENY TRAVERSE ON GRAPH g NODES * TO analyst",
-            "REVOKE DENY TRAVERSE ON GRAPH g NODES * FROM analyst",
-        ),
-    ] {
-        administer(grant).success();
-        for is_gone in [false, true] {
-            let revoked = administer(revoke);
-            assert_eq!(
-                revoked.err.contains("nothing was revoked"),
-                is_gone,
-                "{revoked:?}"
-            );
-            revoked.success();
-        }
-    }
-}

@@ -178,3 +178,32 @@ fn the_command_line_caps_a_tenant_and_lifts_the_cap() {
     tenant(&["uncap", "main"]).success();
     assert!(!is_capped());
 }
+
+#[test]
+fn a_revocation_that_removes_nothing_says_so() {
+    let (cluster, _, follower) = with_reader();
+    let administer = |text| cluster.run(follower, &["query", "system", text]);
+    administer("CREATE ROLE analyst").success();
+    for (grant, revoke) in [
+        ("GRANT ROLE analyst TO ben", "REVOKE ROLE analyst FROM ben"),
+        (
+            "GRANT WRITE ON GRAPH neo4j TO analyst",
+            "REVOKE WRITE ON GRAPH neo4j FROM analyst",
+        ),
+        (
+            "DENY TRAVERSE ON GRAPH neo4j NODES * TO analyst",
+            "REVOKE DENY TRAVERSE ON GRAPH neo4j NODES * FROM analyst",
+        ),
+    ] {
+        administer(grant).success();
+        for is_gone in [false, true] {
+            let revoked = administer(revoke);
+            assert_eq!(
+                revoked.err.contains("nothing was revoked"),
+                is_gone,
+                "{revoked:?}"
+            );
+            revoked.success();
+        }
+    }
+}

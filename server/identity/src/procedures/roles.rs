@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use retrograph_engine::Needs;
 use retrograph_engine::functions::Signature;
 use retrograph_engine::types::Type;
-use retrograph_engine::{Needs, QueryError};
 use retrograph_graph::value::Value;
 
-use super::entry::{Call, Entry, texts};
+use super::entry::{Entry, texts};
 use super::if_there;
 use super::privileges::revoking;
 use crate::ForUsers;
@@ -67,13 +67,13 @@ pub(super) fn entries() -> Vec<Entry> {
             "role.allow",
             "Adds actions to what roles allow on graphs.",
             Actions::with,
-            |_, grant| grant(),
+            false,
         ),
         change(
             "role.disallow",
             "Takes actions from what roles allow on graphs.",
             Actions::without,
-            |call, revoke| revoking(call, revoke),
+            true,
         ),
         Signature::new(Needs::ADMINISTER, "role.assign", "Gives users roles.")
             .takes("role", Type::Any)
@@ -133,7 +133,7 @@ fn change(
     name: &'static str,
     description: &'static str,
     how: fn(Actions, Actions) -> Actions,
-    run: fn(&Call<'_, '_>, &dyn Fn() -> Result<(), QueryError>) -> Result<(), QueryError>,
+    is_revocation: bool,
 ) -> Entry {
     Signature::new(Needs::ADMINISTER, name, description)
         .takes("role", Type::Any)
@@ -143,11 +143,16 @@ fn change(
             let (roles, graphs) = (call.arguments.names(0)?, call.graphs(1)?);
             let actions = call.arguments.actions(2)?;
             let changed = |before: Actions| how(before, actions);
-            run(call, &|| {
+            let change = || {
                 Ok(call
                     .directory
                     .change_grants(call.actor(), &roles, &graphs, changed)?)
-            })
+            };
+            if is_revocation {
+                revoking(call, change)
+            } else {
+                change()
+            }
         })
 }
 
