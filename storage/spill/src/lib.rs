@@ -1,4 +1,4 @@
-//! Temporary files for the rows of queries that exceed their memory.
+//! Temporary files for the rows of queries and the changes of transactions that exceed their memory.
 //!
 //! A [`SpillFile`] has no name, so the system removes it with its process, and it is never synced. Rows may hold personal values in plain
 //! text, which an erasure could not reach on a disk. Each file is therefore encrypted with a random key that exists only in memory. That
@@ -25,8 +25,8 @@ pub enum SpillError {
         /// The limit.
         bytes_max: u64,
     },
-    /// The files would take more than half of the free disk.
-    #[error("the temporary files of all queries would take more than half of the free disk space")]
+    /// The files would take more than half of the free disk, or leave too little for a commit.
+    #[error("the temporary files of all queries would leave too little free disk space")]
     DiskShort,
     /// The system has refused.
     #[error("a temporary file failed: {0}")]
@@ -87,7 +87,7 @@ impl SpillSpace {
             space: Arc::clone(self),
             file,
             key: LessSafeKey::new(key),
-            length: 0,
+            length: AtomicU64::new(0),
         })
     }
 
@@ -97,16 +97,16 @@ impl SpillSpace {
         if bytes > bytes_max {
             return Err(SpillError::Limit { bytes_max });
         }
-        let disk = rustix::fs::fstatvfs(file).map_err(std::io::Error::from)?;
-        match disk
-            .f_bavail
-            .saturating_mul(disk.f_frsize)
-            .saturating_sub(unwritten)
-            < bytes
-        {
-            true => Err(SpillError::DiskShort),
-            false => Ok(()),
-        }
+        check_free(file, bytes.saturating_add(unwritten))
+    }
+}
+
+/// Fails unless the disk of a file has so many bytes free.
+fn check_free(file: &File, bytes: u64) -> Result<(), SpillError> {
+    let disk = rustix::fs::fstatvfs(file).map_err(std::io::Error::from)?;
+    match disk.f_bavail.saturating_mul(disk.f_frsize) < bytes {
+        true => Err(SpillError::DiskShort),
+        false => Ok(()),
     }
 }
 
@@ -115,11 +115,11 @@ pub struct SpillFile {
     space: Arc<SpillSpace>,
     file: File,
     key: LessSafeKey,
-    length: u64,
+    length: AtomicU64,
 }
 
 /// Where a block lies in its file.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Block {
     offset: u64,
     length: usize,
@@ -137,21 +137,34 @@ impl SpillFile {
     ///
     /// # Errors
     /// There is no room, or the disk fails.
-    pub fn append(&mut self, mut bytes: Vec<u8>) -> Result<Block, SpillError> {
-        let offset = self.length;
+    pub fn append(&self, mut bytes: Vec<u8>) -> Result<Block, SpillError> {
+        let length = (bytes.len() + AES_256_GCM.tag_len()) as u64;
+        let offset = self.length.fetch_add(length, Ordering::Relaxed);
+        let all = self.space.bytes.fetch_add(length, Ordering::Relaxed) + length;
+        self.space.check_room(&self.file, all, length)?;
         let sealed = self
             .key
             .seal_in_place_append_tag(nonce(offset), Aad::empty(), &mut bytes);
         sealed.map_err(|_| SpillError::Damaged)?;
-        let length = bytes.len() as u64;
-        self.length += length;
-        let all = self.space.bytes.fetch_add(length, Ordering::Relaxed) + length;
-        self.space.check_room(&self.file, all, length)?;
         self.file.write_all_at(&bytes, offset)?;
         Ok(Block {
             offset,
             length: bytes.len(),
         })
+    }
+
+    /// Checks that its disk has so many bytes free.
+    ///
+    /// # Errors
+    /// The disk has less.
+    pub fn check_free(&self, bytes: u64) -> Result<(), SpillError> {
+        check_free(&self.file, bytes)
+    }
+
+    /// How many bytes it takes.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.length.load(Ordering::Relaxed)
     }
 
     /// The bytes of a block.
@@ -172,7 +185,7 @@ impl SpillFile {
 
 impl Drop for SpillFile {
     fn drop(&mut self) {
-        self.space.bytes.fetch_sub(self.length, Ordering::Relaxed);
+        self.space.bytes.fetch_sub(self.bytes(), Ordering::Relaxed);
     }
 }
 
@@ -183,13 +196,13 @@ mod tests {
     #[test]
     fn blocks_come_back_but_the_disk_has_neither_their_text_nor_a_name() {
         let directory = tempfile::tempdir().unwrap();
-        let mut file = SpillSpace::new(directory.path().into(), 1 << 20)
+        let file = SpillSpace::new(directory.path().into(), 1 << 20)
             .create(0)
             .unwrap();
         let texts = [&b"Ada Lovelace"[..], b"", b"Ada Lovelace"];
         let blocks = texts.map(|text| file.append(text.to_vec()).unwrap());
         assert_eq!(blocks.map(|block| file.read(block).unwrap()), texts);
-        let mut stored = vec![0; file.length as usize];
+        let mut stored = vec![0; file.bytes() as usize];
         file.file.read_exact_at(&mut stored, 0).unwrap();
         assert!(!stored.windows(8).any(|bytes| bytes == b"Lovelace"));
         assert_ne!(stored[..12], stored[blocks[2].offset as usize..][..12]);
@@ -202,7 +215,7 @@ mod tests {
     #[test]
     fn files_share_the_limit_and_give_their_room_back() {
         let space = SpillSpace::new(std::env::temp_dir(), 1_000);
-        let [mut one, mut other] = [(); 2].map(|()| space.create(0).unwrap());
+        let [one, other] = [(); 2].map(|()| space.create(0).unwrap());
         one.append(vec![0; 600]).unwrap();
         assert!(matches!(space.create(600), Err(SpillError::Limit { .. })));
         assert!(matches!(
