@@ -185,19 +185,31 @@ pub enum GraphError {
     /// A value cannot be stored, or a record would be too large.
     #[error(transparent)]
     Encode(#[from] EncodeError),
-    /// The writes of one transaction are too many.
+    /// The changes of a transaction cannot be kept on disk.
+    #[error("the transaction has outgrown its memory, and cannot be staged on disk: {0}")]
+    Staging(String),
+    /// Somebody has cancelled the job of a staged transaction.
+    #[error("the job of the staged transaction was cancelled; nothing was written")]
+    StagingCancelled,
+    /// A transaction is too large for the members that run an earlier release.
     #[error(
-        "the transaction writes more than {limit} bytes; split it with \
-         CALL {{ … }} IN TRANSACTIONS"
+        "the transaction writes more than {limit} bytes, which needs storage format 11 on all members; finish the upgrade, \
+         or split it with CALL {{ … }} IN TRANSACTIONS"
     )]
+    StagingHeldBack {
+        /// The limit.
+        limit: usize,
+    },
+    /// An entry of the log, a bulk batch or a redaction would be too large.
+    #[error("the change takes more than the {limit} bytes that the log has for it")]
     TransactionTooLarge {
         /// The limit.
         limit: usize,
     },
-    /// The texts of one transaction have too many terms for full-text indexes.
+    /// The texts of one element have too many terms for full-text indexes.
     #[error(
-        "the transaction changes more than {limit} entries of full-text indexes, one for each word of each \
-         text; split it with CALL {{ … }} IN TRANSACTIONS, or divide the text"
+        "the transaction changes more than {limit} entries of full-text indexes for one element, one for each word of each \
+         text; divide the text"
     )]
     TooManyTerms {
         /// The limit.
@@ -236,7 +248,7 @@ pub enum GraphError {
         index: Arc<str>,
     },
     /// Whoever asked for a check of all elements did not let it go on.
-    #[error("the check of what there is was stopped")]
+    #[error("the work was stopped")]
     Interrupted,
     /// There is no index or constraint of that name.
     #[error("there is no {what} named {name}")]
@@ -422,6 +434,12 @@ impl CommitError {
     #[must_use]
     pub const fn is_write_conflict(&self) -> bool {
         matches!(self, Self::Conflict { .. } | Self::ViewTooOld { .. })
+    }
+}
+
+impl From<retrograph_spill::SpillError> for GraphError {
+    fn from(error: retrograph_spill::SpillError) -> Self {
+        Self::Staging(error.to_string())
     }
 }
 

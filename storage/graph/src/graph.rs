@@ -11,13 +11,14 @@
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
 use retrograph_ledger::{Hash, TreeReader};
 
+use crate::ElementSet;
 use crate::clock::{Clock, MachineClock};
 use crate::error::{ApplyError, GraphError};
 use crate::ids::{ElementId, SystemTime, Version};
@@ -41,6 +42,7 @@ use crate::store::rows::closed::version_in;
 use crate::store::rows::meta::{Identity, job_step_prefix, read_job_step};
 use crate::store::rows::prefix_end;
 use crate::transaction::retry_queue::Line;
+use crate::transaction::staging::{Progress, Staging};
 use crate::transaction::{Isolation, Transaction};
 use crate::valid_time::timeline::Period;
 
@@ -73,6 +75,8 @@ pub struct GraphOptions {
     pub subject_keys: Option<Arc<dyn SubjectKeys>>,
     /// Asked before each commit gets its version.
     pub freeze: Option<Freeze>,
+    /// Where transactions go that outgrow their memory. Without it they stay in memory.
+    pub staging: Option<Arc<Staging>>,
 }
 
 /// Says why the graph takes no commits at present, if it takes none. Receipts are still recorded.
@@ -130,6 +134,7 @@ impl Default for GraphOptions {
             ignores_tier_changes: false,
             subject_keys: None,
             freeze: None,
+            staging: None,
         }
     }
 }
@@ -154,8 +159,8 @@ pub struct CommitRecord {
     pub index: u64,
     /// The number of its leaf in the ledger.
     pub leaf: u64,
-    /// The elements it created, changed or deleted: nodes, then relationships, each ascending.
-    pub touched: Vec<ElementId>,
+    /// The elements it created, changed or deleted.
+    pub touched: ElementSet,
     /// Whether it created or dropped indexes or constraints.
     pub changes_schema: bool,
 }
@@ -175,6 +180,8 @@ pub struct Graph {
     pub(crate) wanted: Mutex<Option<crate::log::incarnation::Wanted>>,
     /// Those who lost and run again.
     pub(crate) line: Arc<Line>,
+    /// The transactions that are staged.
+    pub(crate) staged: Mutex<Vec<Weak<Progress>>>,
     /// Why nothing may be written, if so.
     pub(crate) read_only: OnceLock<String>,
     /// Why it is not to be used any more.
@@ -190,6 +197,7 @@ impl Graph {
             beginning: Mutex::default(),
             wanted: Mutex::default(),
             line: Arc::default(),
+            staged: Mutex::default(),
             replica: ArcSwap::from_pointee(Replica::open(store, &options)?),
             applying: Mutex::default(),
             read_only: OnceLock::new(),
@@ -511,7 +519,12 @@ impl Graph {
     /// # Errors
     /// There is no such version, or rows of it are missing.
     pub fn effects(&self, version: Version) -> Result<Vec<Effect>, GraphError> {
-        self.replica().effects(version)
+        let mut effects = Vec::new();
+        self.replica().each_effect_run(version, |run| {
+            effects.extend_from_slice(run);
+            Ok(())
+        })?;
+        Ok(effects)
     }
 
     /// Checks a commit: rebuilds its effects from the rows and compares their root with the header,
@@ -599,7 +612,7 @@ impl Graph {
         (machine.applied(), leaves, root)
     }
 
-    /// Copies the rows into a directory, as they are between two entries, and opens the copy. Only bulk loads wait for it.
+    /// Copies the rows into a directory, as they are between two entries, and opens the copy. Only bulk loads and staged commits wait for it.
     ///
     /// # Errors
     /// The copy cannot be written.

@@ -22,6 +22,7 @@
 pub mod background;
 pub mod bulk;
 pub mod clock;
+mod element_set;
 pub mod error;
 pub mod graph;
 pub mod ids;
@@ -41,6 +42,7 @@ mod view;
 pub mod visibility;
 
 pub use bulk::BulkLoader;
+pub use element_set::ElementSet;
 pub use error::{ApplyError, CommitError, GraphError};
 pub use graph::{Applied, CommitRecord, Genesis, Graph, GraphOptions};
 pub use log::commit::{CommitHeader, CommitInfo, Committed, JobStep};
@@ -75,6 +77,7 @@ pub use store::migration::stored_format;
 pub use store::statistics::{Counted, Estimates, IndexEstimate};
 pub use store::{cold, encoding, kv, rows, statistics};
 pub use transaction::retry_queue::{Attempts, IsOver, Wants};
+pub use transaction::staging::{Staging, StagingPhase, StagingStatus};
 pub use transaction::{GoOn, Isolation, Mark, PipelinedCommit, Sequence, Transaction};
 pub use valid_time::timeline::Period;
 pub use value::column;

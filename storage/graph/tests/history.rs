@@ -71,8 +71,13 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn run(bench: &mut dyn Bench, segment_rows_min: u32, steps: &[Step]) {
-    let mut history = History::new(bench, segment_rows_min);
+/// From which size on transactions are staged: always, after a few writes, or never.
+fn threshold() -> impl Strategy<Value = usize> {
+    prop_oneof![Just(0), 300_usize..3_000, Just(usize::MAX)]
+}
+
+fn run(bench: &mut dyn Bench, segment_rows_min: u32, threshold: usize, steps: &[Step]) {
+    let mut history = History::staging_from(bench, segment_rows_min, threshold);
     for step in steps {
         history.step(step);
     }
@@ -157,8 +162,9 @@ proptest! {
     fn every_version_stays_as_it_was_in_memory(
         steps in prop::collection::vec(step(), 1..120),
         segment_rows_min in 0_u32..4,
+        threshold in threshold(),
     ) {
-        run(&mut InMemory::default(), segment_rows_min, &steps);
+        run(&mut InMemory::default(), segment_rows_min, threshold, &steps);
     }
 }
 
@@ -169,8 +175,9 @@ proptest! {
     fn every_version_stays_as_it_was_on_disk(
         steps in prop::collection::vec(step(), 60..160),
         segment_rows_min in 0_u32..3,
+        threshold in threshold(),
     ) {
         let mut bench = OnDisk { directory: tempfile::tempdir().unwrap() };
-        run(&mut bench, segment_rows_min, &steps);
+        run(&mut bench, segment_rows_min, threshold, &steps);
     }
 }

@@ -724,15 +724,6 @@ fn a_transaction_larger_than_an_entry_is_one_version() {
     let read = bank.graph.read_latest();
     assert_eq!(read.count_nodes(Some(bank.account)).unwrap(), 102);
     bank.graph.verify_version(Version(2)).unwrap();
-    let too_large = bank.graph.begin(Isolation::Serializable);
-    let refused = (0..1_000).find_map(|_| {
-        let properties = vec![(bank.balance, Value::String(Arc::clone(&text)))];
-        too_large
-            .create_node(SEQ, &[bank.account], properties)
-            .err()
-    });
-    let message = refused.unwrap().to_string();
-    assert!(message.contains("CALL { … } IN TRANSACTIONS"), "{message}");
 }
 
 #[test]

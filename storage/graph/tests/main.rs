@@ -29,5 +29,7 @@ mod scattered;
 mod series;
 mod shapes;
 mod spilled;
+mod staged;
 mod valid;
 mod verify;
+mod watched;

@@ -97,9 +97,11 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         | GraphError::Personal(_)
         | GraphError::Held { .. }
         | GraphError::TooManyProperties { .. } => ErrorCode::ArgumentError,
-        GraphError::TransactionTooLarge { .. } | GraphError::TooManyTerms { .. } => {
-            ErrorCode::OutOfMemory
-        }
+        GraphError::TransactionTooLarge { .. }
+        | GraphError::TooManyTerms { .. }
+        | GraphError::Staging(_)
+        | GraphError::StagingHeldBack { .. } => ErrorCode::OutOfMemory,
+        GraphError::StagingCancelled | GraphError::Interrupted => ErrorCode::Terminated,
         GraphError::SchemaExists { .. } | GraphError::IndexInTheWay { .. } => {
             ErrorCode::SchemaExists
         }

@@ -23,7 +23,7 @@ pub(super) fn tenants(
     for version in [Version(version.0 - 1), version] {
         let state = State(system.read_at(version)?, last);
         for element in &touched {
-            match *element {
+            match element {
                 ElementId::Node(node) => tenants.extend(state.tenant_of(node)?),
                 ElementId::Relationship(id) => {
                     for end in state

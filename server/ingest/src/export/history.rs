@@ -10,10 +10,10 @@
 use std::io::Write;
 use std::sync::Arc;
 
-use retrograph_graph::GraphRead;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::value::temporal::DateTime;
+use retrograph_graph::{ElementSet, GraphRead};
 
 use super::{ExportError, ExportReport, Line, Names, SchemaPart, write_schema};
 
@@ -71,21 +71,9 @@ struct Step {
 }
 
 impl Step {
-    fn write(&self, touched: &[ElementId], out: &mut dyn Write) -> Result<(), ExportError> {
+    fn write(&self, touched: &ElementSet, out: &mut dyn Write) -> Result<(), ExportError> {
         let names = Names::of(&self.after)?;
-        let nodes = || {
-            touched.iter().filter_map(|element| match element {
-                ElementId::Node(node) => Some(*node),
-                ElementId::Relationship(_) => None,
-            })
-        };
-        let relationships = || {
-            touched.iter().filter_map(|element| match element {
-                ElementId::Relationship(id) => Some(*id),
-                ElementId::Node(_) => None,
-            })
-        };
-        for id in relationships() {
+        for id in touched.relationships() {
             if let Some((type_id, start, end)) = self.before.ends(id)?
                 && self.after.ends(id)?.is_none()
             {
@@ -97,26 +85,26 @@ impl Step {
                 self.put(line.with_id(id.0), Some("delete"), out)?;
             }
         }
-        for node in nodes() {
+        for node in touched.nodes() {
             if self.before.node_exists(node)? && !self.after.node_exists(node)? {
                 let line = Line::of_type("node").with_id(node.0);
                 self.put(line, Some("delete"), out)?;
             }
         }
-        for node in nodes() {
+        for node in touched.nodes() {
             self.node(&names, node, out)?;
         }
-        for id in relationships() {
+        for id in touched.relationships() {
             self.relationship(&names, id, out)?;
         }
         Ok(())
     }
 
-    fn write_periods(&self, touched: &[ElementId], out: &mut dyn Write) -> Result<(), ExportError> {
+    fn write_periods(&self, touched: &ElementSet, out: &mut dyn Write) -> Result<(), ExportError> {
         let (names, catalog) = (Names::of(&self.after)?, self.after.catalog());
         // In the order of `write`: relationships end, nodes end, nodes hold, relationships hold.
         for (holds, of_nodes) in [(false, false), (false, true), (true, true), (true, false)] {
-            for &element in touched
+            for element in touched
                 .iter()
                 .filter(|it| matches!(it, ElementId::Node(_)) == of_nodes)
             {

@@ -34,7 +34,7 @@ impl View {
         }
     }
 
-    /// The commits after it, but for that of the batch before; `None` if some are forgotten.
+    /// The commits after it, but for that of the batch before; `None` unless each of their keys is known.
     pub fn commits_of_others(&self) -> Option<Vec<Recent>> {
         let mut commits = self.leader.commits_after(self.version)?;
         commits.retain(|commit| Some(commit.version) != self.ahead);
@@ -108,8 +108,12 @@ impl Batch {
         };
         let mut footprint = Footprint::default();
         footprint.point(&fact::schema());
-        // If some are forgotten, the view is refused as too old.
-        for commit in view.commits_of_others().unwrap_or_default() {
+        let commits = view.commits_of_others();
+        if commits.is_none() {
+            let (lower, upper) = fact::everything();
+            footprint.range(&lower, &upper);
+        }
+        for commit in commits.unwrap_or_default() {
             if let Some(key) = commit.keys.iter().find(is_relied_on) {
                 footprint.point(key);
             }

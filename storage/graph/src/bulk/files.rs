@@ -133,16 +133,11 @@ impl Batch {
             put_bytes(name.as_encoded_bytes(), &mut plan);
             plan.extend_from_slice(checksum);
         }
-        let mut touched = Touched {
+        let touched = Touched {
             tokens: self.tokens.all().map(|(kind, id, _)| (kind, id)).collect(),
+            elements: self.records.iter().map(|record| record.0).collect(),
             ..Touched::default()
         };
-        for (element, ..) in &self.records {
-            match element {
-                ElementId::Node(id) => touched.nodes.push(*id),
-                ElementId::Relationship(id) => touched.relationships.push(*id),
-            }
-        }
         touched.encode(&mut plan);
         if plan.len() > ENTRY_BYTES_MAX - (64 << 10) {
             return Err(GraphError::TransactionTooLarge {
@@ -216,7 +211,7 @@ mod tests {
         let plan = Plan::decode(&bytes).unwrap();
         assert_eq!(plan.files.len(), 2);
         assert_eq!(plan.counts[&Statistic::Label(person)], 1);
-        assert_eq!(plan.touched.nodes.len(), 1);
+        assert_eq!(plan.touched.elements.len(), 1);
         for length in 0..bytes.len() {
             assert!(Plan::decode(&bytes[..length]).is_err());
         }

@@ -207,11 +207,8 @@ impl Replica {
         self.begin_writing(version);
         self.store.ingest(&files)?;
         // Pages that nobody reads are not worth following so many changes.
-        let followed = self.page_cache.are_in_use().then(|| {
-            let nodes = plan.touched.nodes.iter().map(|id| ElementId::from(*id));
-            let relationships = plan.touched.relationships.iter().map(|id| (*id).into());
-            nodes.chain(relationships).collect::<Vec<_>>()
-        });
+        let followed =
+            (self.page_cache.are_in_use()).then(|| Vec::from_iter(&plan.touched.elements));
         let outcome = Outcome {
             touched: plan.touched,
             counts: plan.counts,

@@ -9,7 +9,7 @@ use super::replica::Replica;
 use super::touched::TouchedCursor;
 use crate::error::GraphError;
 use crate::graph::CommitRecord;
-use crate::ids::{ElementId, Version};
+use crate::ids::Version;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::Reader;
 use crate::store::rows::closed::version_in;
@@ -103,17 +103,12 @@ impl<T> Iterator for CommitScan<T> {
 /// A commit with what it touched.
 pub(crate) fn record_of(row: CommitRow<'_>) -> Result<CommitRecord, DecodeError> {
     let touched = Touched::decode(&mut Reader::new(row.touched))?;
-    let nodes = touched.nodes.into_iter().map(ElementId::Node);
-    let relationships = touched
-        .relationships
-        .into_iter()
-        .map(ElementId::Relationship);
     Ok(CommitRecord {
         header: CommitHeader::decode(row.header)?,
         index: row.index,
         leaf: row.leaf,
         changes_schema: !touched.schema.is_empty(),
-        touched: nodes.chain(relationships).collect(),
+        touched: touched.elements,
     })
 }
 

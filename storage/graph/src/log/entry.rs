@@ -20,12 +20,15 @@
 //! release := id                                    the end of a hold
 //! redaction := header(length before) secret(32) record…     a commit that removes values; see that module
 //! openings := see the same module                   openings that are erased
+//! staged piece := stage chunk piece bytes…         effects of a staged transaction, ahead of its commit
+//! staged commit := header(length before) stage chunks grants effects…     publishes them; its own effects name tokens
+//! unstage := stage                                 drops them
 //! grants  := count (space(1) block owner)…
 //! ```
 //!
-//! A transaction whose effects do not fit one entry is proposed as parts 0, 1, … followed at once by
-//! the commit, which says how many parts it has. Applying a part only stores it, so the transaction
-//! takes effect with its commit or not at all; parts without a commit are dropped by what follows.
+//! A transaction whose effects do not fit one entry is [staged](super::stage): other entries may come between its pieces.
+//! Bulk batches and redactions send their bytes as parts 0, 1, … followed at once by the entry that needs them, and so do
+//! transactions before level 11. Applying a part only stores it; parts without such an entry are dropped by what follows.
 //!
 //! Entries of format 2 name their leadership and their place in it ([`EntryId`]): one that does not follow
 //! the last applied entry is passed over. Those of format 1 have no such name, and follow whatever is there:
@@ -59,7 +62,7 @@ pub const FORMAT: u8 = 2;
 /// 8: changes of tiers.
 /// 9: legal holds, and constraints that declare properties personal.
 /// 10: no new entry, but the store format of aliases.
-/// 11: redactions, commits that carry their salts, keys and pieces of cold files, and the store format of separate duties.
+/// 11: redactions, commits that carry their salts, staged transactions, keys and pieces of cold files, and the store format of separate duties.
 pub const LEVEL: u32 = 11;
 
 /// The level of [incarnation entries](super::incarnation).
@@ -71,8 +74,11 @@ const FORMAT_UNNAMED: u8 = 1;
 /// The largest entry.
 pub const ENTRY_BYTES_MAX: usize = 4 << 20;
 
-/// The most bytes of effects in one transaction.
-pub const TRANSACTION_BYTES_MAX: usize = 64 << 20;
+/// The level of staged transactions.
+pub(crate) const STAGING_LEVEL: u32 = 11;
+
+/// The most bytes that an entry has together with its parts.
+pub(crate) const PARTS_BYTES_MAX: usize = 64 << 20;
 
 const GENESIS: u8 = 1;
 const COMMIT: u8 = 2;
@@ -92,6 +98,9 @@ const RELEASE: u8 = 15;
 pub(crate) const REDACTION: u8 = 16;
 const OPENINGS: u8 = 17;
 const COLD_PIECE: u8 = 18;
+const STAGED_PIECE: u8 = 19;
+const STAGED_COMMIT: u8 = 20;
+const UNSTAGE: u8 = 21;
 
 /// Set in the kind of a commit that carries its salt.
 const SALTED: u8 = 0x80;
@@ -153,6 +162,19 @@ pub enum Entry<'a> {
         /// Its salt, if the graph has given up its salt key.
         salt: Option<[u8; 32]>,
     },
+    /// Bytes of a chunk of a staged transaction.
+    StagedPiece {
+        /// The number of the transaction within its leadership.
+        stage: u64,
+        /// The number of the chunk, and that of the piece within it.
+        place: [u32; 2],
+        /// The piece.
+        bytes: &'a [u8],
+    },
+    /// The commit of a staged transaction.
+    StagedCommit(StagedCommit<'a>),
+    /// The staged transaction with this number will not commit.
+    Unstage(u64),
     /// Nothing but a time.
     Mark(SystemTime),
     /// The oldest version that can be read from now on.
@@ -215,6 +237,23 @@ pub enum Entry<'a> {
     Release(&'a str),
 }
 
+/// The entry that publishes a staged transaction.
+#[derive(Clone, Debug)]
+pub struct StagedCommit<'a> {
+    /// The canonical bytes of the header.
+    pub header: &'a [u8],
+    /// The number of the transaction within its leadership.
+    pub stage: u64,
+    /// How many chunks it has.
+    pub chunks: u32,
+    /// The blocks of ids it brings into use.
+    pub grants: Vec<Grant>,
+    /// The effects on the catalog. Those on elements are in the chunks.
+    pub effects: &'a [u8],
+    /// Its salt, if the graph has given up its salt key.
+    pub salt: Option<[u8; 32]>,
+}
+
 /// What was stated of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stated<'a> {
@@ -233,6 +272,9 @@ impl<'a> Entry<'a> {
         match self {
             Self::Genesis(_) => GENESIS,
             Self::Commit { .. } => COMMIT,
+            Self::StagedPiece { .. } => STAGED_PIECE,
+            Self::StagedCommit(_) => STAGED_COMMIT,
+            Self::Unstage(_) => UNSTAGE,
             Self::Mark(_) => MARK,
             Self::Part { .. } => PART,
             Self::Ingest { periods: [], .. } => INGEST,
@@ -257,6 +299,7 @@ impl<'a> Entry<'a> {
     pub const fn header(&self) -> Option<&'a [u8]> {
         match self {
             Self::Commit { header, .. }
+            | Self::StagedCommit(StagedCommit { header, .. })
             | Self::Ingest { header, .. }
             | Self::Redaction { header, .. } => Some(header),
             _ => None,
@@ -274,6 +317,7 @@ impl<'a> Entry<'a> {
         });
         let salt = match self {
             Self::Commit { salt, .. } | Self::Ingest { salt, .. } => *salt,
+            Self::StagedCommit(commit) => commit.salt,
             _ => None,
         };
         let kind = self.kind() | salt.map_or(0, |_| SALTED);
@@ -300,6 +344,24 @@ impl<'a> Entry<'a> {
                 put_grants(grants, &mut out);
                 out.extend_from_slice(effects);
             }
+            Self::StagedPiece {
+                stage,
+                place: [chunk, piece],
+                bytes,
+            } => {
+                for number in [*stage, u64::from(*chunk), u64::from(*piece)] {
+                    put_u64(number, &mut out);
+                }
+                out.extend_from_slice(bytes);
+            }
+            Self::StagedCommit(commit) => {
+                put_bytes(commit.header, &mut out);
+                put_u64(commit.stage, &mut out);
+                put_u64(u64::from(commit.chunks), &mut out);
+                put_grants(&commit.grants, &mut out);
+                out.extend_from_slice(commit.effects);
+            }
+            Self::Unstage(stage) => put_u64(*stage, &mut out),
             Self::Mark(time) => put_i64(time.0, &mut out),
             Self::Part { number, bytes } => {
                 out.reserve(bytes.len() + 8);
@@ -391,7 +453,9 @@ impl<'a> Entry<'a> {
             }),
         };
         let (kind, salt) = match kind ^ SALTED {
-            kind @ (COMMIT | INGEST | TIMED_INGEST) => (kind, Some(reader.array("salt")?)),
+            kind @ (COMMIT | STAGED_COMMIT | INGEST | TIMED_INGEST) => {
+                (kind, Some(reader.array("salt")?))
+            }
             _ => (kind, None),
         };
         let entry = match kind {
@@ -403,6 +467,20 @@ impl<'a> Entry<'a> {
                 effects: reader.rest(),
                 salt,
             },
+            STAGED_PIECE => Self::StagedPiece {
+                stage: reader.varint("stage")?,
+                place: [reader.varint_u32("chunk")?, reader.varint_u32("piece")?],
+                bytes: reader.rest(),
+            },
+            STAGED_COMMIT => Self::StagedCommit(StagedCommit {
+                header: read_bytes(&mut reader, "header")?,
+                stage: reader.varint("stage")?,
+                chunks: reader.varint_u32("chunks")?,
+                grants: read_grants(&mut reader)?,
+                effects: reader.rest(),
+                salt,
+            }),
+            UNSTAGE => Self::Unstage(reader.varint("stage")?),
             REDACTION => Self::Redaction {
                 header: read_bytes(&mut reader, "header")?,
                 secret: reader.array("secret of a redaction")?,
@@ -543,6 +621,27 @@ mod tests {
                 salt: None,
             };
             assert_eq!(ingest.encode(None), bytes);
+            assert_eq!(read(bytes), bytes);
+        }
+        let piece = Entry::StagedPiece {
+            stage: 3,
+            place: [2, 1],
+            bytes: &[4],
+        };
+        let staged = Entry::StagedCommit(StagedCommit {
+            header: &[7],
+            stage: 3,
+            chunks: 2,
+            grants: Vec::new(),
+            effects: &[5],
+            salt: None,
+        });
+        for (entry, bytes) in [
+            (piece, &[1, 19, 3, 2, 1, 4][..]),
+            (staged, &[1, 20, 1, 7, 3, 2, 0, 5]),
+            (Entry::Unstage(3), &[1, 21, 3]),
+        ] {
+            assert_eq!(entry.encode(None), bytes);
             assert_eq!(read(bytes), bytes);
         }
         let part = Entry::Part {

@@ -15,6 +15,7 @@ mod rebuild;
 pub(crate) mod replica;
 pub mod replicate;
 pub(crate) mod sequencer;
+pub(crate) mod stage;
 pub(crate) mod touch_index;
 pub(crate) mod touched;
 mod version_cache;

@@ -11,11 +11,12 @@ use retrograph_ledger::{Builder, Hash, leaf_hash};
 
 use super::commit::CommitHeader;
 use super::effect::{Effect, encode_effect};
-use super::entry::{Entry, Grant};
+use super::entry::{Entry, Grant, StagedCommit};
 use super::replica::Replica;
 use crate::error::GraphError;
 use crate::graph::{Graph, GraphOptions};
 use crate::ids::{SystemTime, Version};
+use crate::proof::verify::RUN_EFFECTS;
 use crate::read::place;
 use crate::store::blocks::BLOCK_IDS;
 use crate::store::encoding::record::ElementState;
@@ -123,13 +124,32 @@ impl Building {
     /// Applies the commit with a header, if the copy has its effects. Gives its version.
     fn commit(&mut self, copy: &Replica, header: &[u8]) -> Result<Version> {
         let said = CommitHeader::decode(header)?;
-        let (stored, mut effects, mut grants) =
-            (copy.effects(said.version)?, Vec::new(), Vec::new());
-        for effect in &stored {
-            encode_effect(effect, &mut effects)?;
-            grants.extend(self.grant(effect));
-        }
-        if copy.root_of(said.version, &stored)? != said.effects_root {
+        let (salts, mut tree) = (copy.salts(said.version)?, Builder::new());
+        let is_staged = said.effect_count > RUN_EFFECTS as u64;
+        let (mut effects, mut grants, mut chunks) = (Vec::new(), Vec::new(), 0);
+        copy.each_effect_run(said.version, |run| {
+            tree.push_hashes(salts.leaf_hashes(run)?);
+            let mut chunk = Vec::new();
+            for effect in run {
+                match effect {
+                    Effect::Element { .. } | Effect::Deletion { .. } if is_staged => {
+                        encode_effect(effect, &mut chunk)?
+                    }
+                    _ => encode_effect(effect, &mut effects)?,
+                }
+                grants.extend(self.grant(effect));
+            }
+            if !chunk.is_empty() {
+                self.apply(&Entry::StagedPiece {
+                    stage: 0,
+                    place: [chunks, 0],
+                    bytes: &chunk,
+                })?;
+                chunks += 1;
+            }
+            Ok(())
+        })?;
+        if tree.root() != said.effects_root {
             let what = format!("commit {}", said.version);
             return Err(GraphError::corrupt(
                 what,
@@ -139,7 +159,7 @@ impl Building {
         let redaction = copy
             .redactions
             .at(said.version)
-            .filter(|_| stored.is_empty());
+            .filter(|_| tree.size() == 0);
         let record = redaction.map(|redaction| redaction.encode());
         self.apply(&match &record {
             Some(record) => Entry::Redaction {
@@ -147,6 +167,14 @@ impl Building {
                 secret: [0; 32],
                 record,
             },
+            None if is_staged => Entry::StagedCommit(StagedCommit {
+                header,
+                stage: 0,
+                chunks,
+                grants,
+                effects: &effects,
+                salt: None,
+            }),
             None => Entry::Commit {
                 header,
                 parts: 0,

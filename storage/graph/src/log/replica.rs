@@ -84,8 +84,10 @@ pub(crate) struct Replica {
     pub summaries: Summaries,
     /// When the last batch of a bulk load came, while that lasts.
     pub last_batch: Mutex<Option<Instant>>,
-    /// Held while the store has the files of a bulk batch, but not yet its commit.
+    /// Held while the store has rows of a bulk batch or of a staged transaction, but not yet its commit.
     pub ingesting: Mutex<()>,
+    /// While a staged commit is applied: its stage in the upper half, and the number of its applied chunks in the lower.
+    pub applied_chunks: AtomicU64,
     /// The latest version that views may see.
     version: AtomicU64,
     pub published: Mutex<Applied>,
@@ -96,8 +98,6 @@ impl Replica {
     /// Opens the rows in a store; an empty store is an empty graph.
     pub fn open(store: Arc<dyn OrderedStore>, options: &GraphOptions) -> Result<Self, GraphError> {
         migrate(store.as_ref())?;
-        let format = store.get(Family::Meta, &FORMAT_KEY)?;
-        let format = format.map_or(Ok(0), |format| read_format(&format))?;
         let (machine, counts) = Machine::load(store.as_ref())?;
         let catalog = Arc::new(ArcSwap::from_pointee(Catalog::load(store.as_ref())?));
         let blocks = Blocks::load(store.as_ref())?;
@@ -141,7 +141,8 @@ impl Replica {
             lookups: Lookups::default(),
             redactions,
             scrubbing: Mutex::default(),
-            format: AtomicU32::new(format),
+            format: AtomicU32::new(0),
+            applied_chunks: AtomicU64::new(0),
             unindexed: Mutex::default(),
             moments: Moments::default(),
             summaries: Summaries::default(),
@@ -156,9 +157,19 @@ impl Replica {
             cold,
             store,
         };
+        replica.load_format()?;
+        replica.finish_staged()?;
         replica.clean_ingest_directory(false)?;
         replica.expect_pages();
         Ok(replica)
+    }
+
+    /// Takes the format from the store.
+    pub fn load_format(&self) -> Result<(), GraphError> {
+        let format = self.store.get(Family::Meta, &FORMAT_KEY)?;
+        let format = format.map_or(Ok(0), |format| read_format(&format))?;
+        self.format.store(format, Ordering::Relaxed);
+        Ok(())
     }
 
     /// The format of the store.

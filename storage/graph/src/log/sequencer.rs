@@ -9,29 +9,30 @@
 //! would run ahead of the clock by more than half a second, writes are refused: a clock that jumped must not
 //! be followed for ever. Instants that reads were answered for are times of the log too ([`super::marks`]).
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use retrograph_ledger::Hash;
 
 use super::commit::{CommitHeader, CommitInfo, Committed};
-use super::entry::{ENTRY_BYTES_MAX, Entry, EntryId, Grant};
+use super::effect::EffectHasher;
+use super::entry::{ENTRY_BYTES_MAX, Entry, EntryId, Grant, StagedCommit};
 use super::leadership::{End, Leader};
 use super::replica::Replica;
 use super::replicate::{Lost, Pending, Room};
+use super::stage::Stage;
 use crate::clock::Clock;
 use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{SystemTime, Version};
 use crate::store::rows::meta::AppliedRow;
-use crate::transaction::footprint::{ReadRanges, Recent, WriteKeys};
+use crate::transaction::footprint::{Footprint, ReadRanges, Recent, WriteKeys};
 use crate::transaction::retry_queue::{Attempts, IsOver};
 
 /// How far the time of an entry may run ahead of the clock.
 const AHEAD_MICROSECONDS_MAX: i64 = 500_000;
 
-/// The most memory that the keys of recent commits may take; older ones are forgotten first, and
-/// transactions that would have to be certified against them are refused.
+/// The most memory that the keys of recent commits may take. Beyond it, those of the oldest commits are merged into ranges.
 pub(crate) const RECENT_BYTES_MAX: usize = 128 << 20;
 
 /// The room that an entry has for what is not counted: formats, lengths, numbers, a salt.
@@ -51,8 +52,12 @@ pub(crate) struct Order {
     is_observed: bool,
     recent: VecDeque<Recent>,
     recent_bytes: usize,
-    /// The versions of recent commits that have been forgotten.
-    forgotten_to: Version,
+    /// The last commit whose keys are no longer known one by one.
+    merged_to: Version,
+    /// Ranges that have the keys of the commits up to that one, as far as a transaction may need them.
+    merged: Footprint,
+    /// The staged transactions whose pieces the members keep.
+    pub(super) stages: HashSet<u64>,
     /// The version of the last redaction that removes values. A transaction with an earlier view could write a removed value again.
     last_redaction: Version,
     /// The view of each transaction, ascending.
@@ -78,9 +83,17 @@ pub(crate) struct Proposal {
     pub effects_root: Hash,
 }
 
+impl Proposal {
+    pub const fn is_staged(&self) -> bool {
+        matches!(self.body, Body::Staged(_))
+    }
+}
+
 /// What an entry carries beside its header.
 pub(crate) enum Body {
     Effects(Vec<u8>),
+    /// Effects that go ahead of the entry.
+    Staged(Box<Stage>),
     /// The plan of a bulk batch.
     Ingest {
         periods: Vec<u8>,
@@ -96,10 +109,27 @@ pub(crate) enum Body {
 }
 
 impl Body {
+    /// Gives the effects of a transaction to a hasher.
+    pub fn hash(&self, hasher: &mut EffectHasher, is_over: IsOver<'_>) -> Result<(), GraphError> {
+        match self {
+            Self::Effects(effects) => hasher.push_bytes(effects)?,
+            Self::Staged(stage) => {
+                hasher.push_bytes(&stage.effects)?;
+                for chunk in stage.chunks.iter() {
+                    stage.progress.check(is_over)?;
+                    hasher.push_bytes(&chunk?)?;
+                }
+            }
+            Self::Ingest { .. } | Self::Redaction { .. } => {}
+        }
+        Ok(())
+    }
+
     /// About how many bytes its entries take.
     fn len(&self) -> usize {
         let bytes = match self {
             Self::Effects(bytes) | Self::Redaction { record: bytes, .. } => bytes.len(),
+            Self::Staged(stage) => stage.effects.len(),
             Self::Ingest {
                 periods,
                 plan,
@@ -133,15 +163,18 @@ impl Leader {
         self.order.lock().last_version
     }
 
-    /// The commits after the view of a transaction, on their way or applied; `None` if some are forgotten.
+    /// The commits after the view of a transaction, on their way or applied; `None` unless each of their keys is known.
     pub fn commits_after(&self, view: Version) -> Option<Vec<Recent>> {
         let order = self.order.lock();
-        (view >= order.forgotten_to).then(|| order.after(view).cloned().collect())
+        let are_listed =
+            view >= order.merged_to && order.after(view).all(|it| it.keys.are_listed());
+        are_listed.then(|| order.after(view).cloned().collect())
     }
 
     /// Certifies a transaction and puts it into the log; waits until it is applied.
     pub fn commit(&self, graph: &Graph, proposal: Proposal) -> Result<Committed, CommitError> {
         let token = proposal.info.token;
+        let _sent = self.send_ahead(graph, &proposal, &|| false)?;
         let sequenced = self.sequence(graph, proposal, self.versions.read())?;
         self.finish(graph, token.as_ref(), sequenced)
     }
@@ -180,6 +213,13 @@ impl Leader {
         is_over: IsOver<'_>,
     ) -> Result<Committed, CommitError> {
         let token = proposal.info.token;
+        if proposal.is_staged() {
+            // From here on, whoever would change what it has read waits for it.
+            let mut order = self.order.lock();
+            (order.admit(graph, &proposal)).inspect_err(|error| attempts.lost(&proposal, error))?;
+            attempts.stand(&proposal);
+        }
+        let _sent = self.send_ahead(graph, &proposal, is_over)?;
         let sequenced = loop {
             // Kept for this turn only: those who go first need room too.
             let versions = self.versions.read();
@@ -254,6 +294,7 @@ impl Leader {
         graph: &Graph,
         proposal: Proposal,
     ) -> Result<(Committed, Box<dyn Pending>), CommitError> {
+        let _sent = self.send_ahead(graph, &proposal, &|| false)?;
         match self.sequence(graph, proposal, self.versions.read())? {
             Sequenced::Now(committed, pending) => Ok((committed, pending)),
             Sequenced::Before(committed) => Err(CommitError::Conflict {
@@ -316,8 +357,9 @@ impl Order {
             is_observed: applied.observed,
             recent: VecDeque::new(),
             recent_bytes: 0,
-            // What was written before this leadership is not known by keys.
-            forgotten_to: applied.version,
+            merged_to: Version(0),
+            merged: Footprint::default(),
+            stages: HashSet::new(),
             last_redaction: Version(0),
             views: VecDeque::new(),
             outcomes: HashMap::new(),
@@ -328,6 +370,32 @@ impl Order {
     pub fn clear(&mut self) {
         self.recent = VecDeque::new();
         self.recent_bytes = 0;
+        self.merged = Footprint::default();
+    }
+
+    /// Checks that a transaction could commit now. Returns false if a commit with its idempotency token has taken place.
+    pub(super) fn admit(
+        &mut self,
+        graph: &Graph,
+        proposal: &Proposal,
+    ) -> Result<bool, CommitError> {
+        let (leader, token) = (&proposal.leader, proposal.info.token.as_ref());
+        leader.check_commit(graph, proposal.view)?;
+        match self.outcome(&leader.replica, token)? {
+            Some(_) => Ok(false),
+            None => self.certify(proposal).map(|()| true),
+        }
+    }
+
+    /// Fails if a redaction has dropped the pieces of a staged transaction.
+    pub(super) fn check_stage(&self, stage: u64) -> Result<(), CommitError> {
+        match self.stages.contains(&stage) {
+            true => Ok(()),
+            false => Err(CommitError::Conflict {
+                version: self.last_version,
+                what: "the values that an erasure has removed".to_owned(),
+            }),
+        }
     }
 
     /// Puts an entry into the log, behind the last one of this leadership.
@@ -370,12 +438,7 @@ impl Order {
 
     /// Whether nothing that a transaction read has changed since its view. If something has, the error names
     /// the last commit that did it, on its way or not: whoever runs again has to see that one.
-    fn certify(&self, proposal: &Proposal) -> Result<(), CommitError> {
-        if proposal.view < self.forgotten_to {
-            return Err(CommitError::ViewTooOld {
-                view: proposal.view,
-            });
-        }
+    fn certify(&mut self, proposal: &Proposal) -> Result<(), CommitError> {
         // A bulk batch only creates elements.
         if proposal.view < self.last_redaction && !matches!(proposal.body, Body::Ingest { .. }) {
             return Err(CommitError::Conflict {
@@ -392,6 +455,13 @@ impl Order {
                     version: recent.version,
                     what,
                 });
+            }
+        }
+        if proposal.view < self.merged_to {
+            self.merged.coalesce();
+            if let Some(what) = self.merged.conflict(proposal.footprint.get()) {
+                let version = self.merged_to;
+                return Err(CommitError::Conflict { version, what });
             }
         }
         Ok(())
@@ -414,6 +484,9 @@ impl Order {
             return Err(CommitError::Refused { reason });
         }
         self.certify(&proposal)?;
+        if let Body::Staged(stage) = &proposal.body {
+            self.check_stage(stage.progress.number)?;
+        }
         let clock = graph.options.clock.as_ref();
         let (time, asserted) = match proposal.info.asserted_time {
             None => (self.next_time(clock)?, false),
@@ -438,6 +511,7 @@ impl Order {
         let (header_bytes, grant_bytes) = (header.len(), grants.iter().map(Grant::bytes_max).sum());
         let plan_bytes = match &proposal.body {
             Body::Effects(_) | Body::Redaction { .. } => 0,
+            Body::Staged(stage) => stage.effects.len(),
             Body::Ingest { periods, plan, .. } => periods.len() + plan.len(),
         };
         let taken = [ENTRY_OVERHEAD_BYTES, header_bytes, grant_bytes, plan_bytes];
@@ -458,6 +532,19 @@ impl Order {
                     salt,
                 };
                 self.propose(&leader, &entry, Some(room))?
+            }
+            Body::Staged(stage) => {
+                let entry = Entry::StagedCommit(StagedCommit {
+                    header: &header,
+                    stage: stage.progress.number,
+                    chunks: stage.chunks.len() as u32,
+                    grants,
+                    effects: &stage.effects,
+                    salt,
+                });
+                let pending = self.propose(&leader, &entry, Some(room))?;
+                self.stages.remove(&stage.progress.number);
+                pending
             }
             Body::Ingest {
                 periods,
@@ -486,6 +573,7 @@ impl Order {
                 };
                 leader.put_back(grants);
                 let pending = self.propose(&leader, &entry, Some(room))?;
+                self.stages.clear();
                 if *removes_values {
                     self.last_redaction = version;
                     leader.give_up_key();
@@ -519,18 +607,22 @@ impl Order {
         Ok(next)
     }
 
-    /// Forgets recent commits that no transaction can conflict with any more, and the oldest ones
+    /// Forgets recent commits that no transaction can conflict with any more, and merges the keys of the oldest ones
     /// if they take too much memory.
     fn forget(&mut self, applied: Version) {
         let oldest_view = self.views.front().copied().unwrap_or(applied);
         let keep_after = oldest_view.min(applied);
+        if (Version(1)..=keep_after).contains(&self.merged_to) {
+            (self.merged, self.merged_to) = (Footprint::default(), Version(0));
+        }
         while let Some(recent) = self.recent.front() {
             let is_needed = recent.version > keep_after;
             if is_needed && (self.recent_bytes <= RECENT_BYTES_MAX || recent.version > applied) {
                 break;
             }
             if is_needed {
-                self.forgotten_to = recent.version;
+                self.merged_to = recent.version;
+                recent.keys.add_to(&mut self.merged);
             }
             self.recent_bytes -= recent.keys.size();
             self.recent.pop_front();

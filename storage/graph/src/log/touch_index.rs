@@ -63,7 +63,7 @@ pub(crate) fn commits_touching(
     Ok(versions.filter_map(move |version| {
         let record = replica.commit_record(version).transpose()?;
         record
-            .map(|it| it.touched.contains(&element).then_some(it.header))
+            .map(|it| it.touched.contains(element).then_some(it.header))
             .transpose()
     }))
 }

@@ -1,6 +1,7 @@
 //! The elements that a commit touched, read from its row as they are asked for. A feed goes on within a large commit again
 //! and again, and is not to decode all of it each time.
 
+use crate::ElementSet;
 use crate::error::GraphError;
 use crate::ids::{ElementId, NodeId, RelationshipId, Version};
 use crate::store::encoding::DecodeError;
@@ -43,15 +44,13 @@ impl TouchedCursor {
         Ok(cursor)
     }
 
-    /// A cursor over some elements, which are in its order.
-    pub(crate) fn of(version: Version, elements: &[ElementId]) -> Result<Self, DecodeError> {
-        let (mut touched, mut bytes) = (Touched::default(), Vec::new());
-        for element in elements {
-            match element {
-                ElementId::Node(id) => touched.nodes.push(*id),
-                ElementId::Relationship(id) => touched.relationships.push(*id),
-            }
-        }
+    /// A cursor over some elements.
+    pub(crate) fn of(version: Version, elements: ElementSet) -> Result<Self, DecodeError> {
+        let touched = Touched {
+            elements,
+            ..Touched::default()
+        };
+        let mut bytes = Vec::new();
         touched.encode(&mut bytes);
         Self::new(version, &bytes)
     }
@@ -140,21 +139,15 @@ mod tests {
         // Neighbours, small gaps, and distances of two bytes.
         let ids = |count| (0..count).map(|i: u64| i + i / 7 + i / 150 * 200);
         for (nodes, relationships) in [(0, 0), (1, 0), (0, 200), (64, 100), (65, 65), (400, 400)] {
+            let mut all = Vec::from_iter(ids(nodes).map(|id| ElementId::from(NodeId(id))));
+            all.extend(ids(relationships).map(|id| ElementId::from(RelationshipId(id))));
             let touched = Touched {
                 schema: vec![(IndexId(3), false)],
-                nodes: ids(nodes).map(NodeId).collect(),
-                relationships: ids(relationships).map(RelationshipId).collect(),
+                elements: all.iter().copied().collect(),
                 ..Touched::default()
             };
             let mut bytes = Vec::new();
             touched.encode(&mut bytes);
-            let mut all = Vec::from_iter(touched.nodes.into_iter().map(ElementId::Node));
-            all.extend(
-                touched
-                    .relationships
-                    .into_iter()
-                    .map(ElementId::Relationship),
-            );
             assert_eq!(read(&bytes, None).unwrap(), all);
             for last in
                 (0..900).flat_map(|id| [ElementId::from(NodeId(id)), RelationshipId(id).into()])

@@ -424,7 +424,7 @@ mod tests {
         assert_eq!(delta.len(), 600);
         let of = |place, version| delta.changes(place, version).copied().collect::<Vec<_>>();
         assert_eq!(of(1, 8), [7, 4, 1]);
-        assert_eq!(of(2, 1), []);
+        assert!(of(2, 1).is_empty());
         assert_eq!(of(1 + BUCKETS as u64, 2), [1_002, 1_001]);
         assert_eq!(of(0, 1_000).len(), 100);
         assert!(delta.touches(2) && !delta.touches(5));

@@ -3,12 +3,12 @@
 //! The header of a commit has the root over its [effects](crate::log::effect), and the leaf of an effect has a salted hash for
 //! each property. Properties are numbers there; which name a number has, the commit said that used it first.
 
-use retrograph_ledger::{Hash, Ledger, MemoryTiles, TreeReader};
+use retrograph_ledger::{Builder, Hash, Ledger, MemoryTiles, TreeReader};
 
+use super::verify::RUN_EFFECTS;
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, Version};
 use crate::log::effect::Effect;
-use crate::log::effect::root::LEAVES_TOGETHER;
 use crate::log::replica::Replica;
 use crate::redaction::marker::is_marker;
 use crate::store::encoding::canonical::canonical;
@@ -102,27 +102,39 @@ impl Replica {
             return Ok(None);
         };
         let salts = self.salts(version)?;
-        let (mut tree, mut tiles, mut wanted) = (Ledger::new(), MemoryTiles::new(), None);
-        for effects in self.effects(version)?.chunks(LEAVES_TOGETHER) {
-            let (leaves, hashes) = salts.leaves(effects)?;
-            for (at, hash) in hashes.into_iter().enumerate() {
-                if is_wanted(&effects[at]) {
-                    wanted = Some((tree.size(), leaves.data(at).to_vec()));
-                }
-                tiles.put(&tree.append(Hash(hash)));
+        // Each run is a subtree, so the path goes through the tree of its run and then through the tree of all runs.
+        let (mut roots, mut wanted) = (Vec::new(), None);
+        self.each_effect_run(version, |run| {
+            let hashes = salts.leaf_hashes(run)?;
+            if let Some(at) = run.iter().position(&mut is_wanted) {
+                let effect = salts.leaves(&run[at..=at])?.0.data(0).to_vec();
+                wanted = Some((roots.len(), at, effect, path_in(&hashes, at)?));
             }
-        }
-        let Some((index, effect)) = wanted else {
+            let mut tree = Builder::new();
+            tree.push_hashes(hashes);
+            roots.push(tree.root().0);
+            Ok(())
+        })?;
+        let Some((run, at, effect, mut path)) = wanted else {
             return Ok(None);
         };
-        let path = TreeReader::new(&tiles).inclusion_proof(index, tree.size());
-        let proven = ProvenEffect {
+        path.extend(path_in(&roots, run)?);
+        Ok(Some(ProvenEffect {
             leaf,
             header,
-            index,
+            index: (run * RUN_EFFECTS + at) as u64,
             effect,
-            path: path.map_err(|error| GraphError::corrupt("tree of effects", error))?,
-        };
-        Ok(Some(proven))
+            path,
+        }))
     }
+}
+
+/// The hashes beside the way from one of some hashes to the root over them.
+fn path_in(hashes: &[[u8; 32]], at: usize) -> Result<Vec<Hash>, GraphError> {
+    let (mut tree, mut tiles) = (Ledger::new(), MemoryTiles::new());
+    for hash in hashes {
+        tiles.put(&tree.append(Hash(*hash)));
+    }
+    let path = TreeReader::new(&tiles).inclusion_proof(at as u64, tree.size());
+    path.map_err(|error| GraphError::corrupt("tree of effects", error))
 }

@@ -315,10 +315,8 @@ impl RawRead {
             let Seen::Own(Some(now)) = overlay.see(element, below) else {
                 return false;
             };
-            let before = overlay
-                .written(element)
-                .and_then(|written| written.base.as_ref());
-            before.is_none_or(|(_, before)| *before != now)
+            let before = overlay.written(element).and_then(|it| it.base.clone());
+            before.is_none_or(|(_, before)| before != now)
         })
     }
 

@@ -14,7 +14,7 @@ use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, Version};
 use crate::log::commit::CommitInfo;
-use crate::log::entry::{ENTRY_BYTES_MAX, Entry, TRANSACTION_BYTES_MAX};
+use crate::log::entry::{ENTRY_BYTES_MAX, Entry, PARTS_BYTES_MAX};
 use crate::log::leadership::Leader;
 use crate::log::replica::Replica;
 use crate::log::sequencer::{Body, Proposal};
@@ -272,8 +272,8 @@ impl Graph {
         plan.redaction.suppressions.sort_unstable();
         plan.redaction.suppressions.dedup();
         let record = plan.redaction.encode();
-        if record.len() > TRANSACTION_BYTES_MAX {
-            let limit = TRANSACTION_BYTES_MAX;
+        if record.len() > PARTS_BYTES_MAX {
+            let limit = PARTS_BYTES_MAX;
             return Err(GraphError::TransactionTooLarge { limit }.into());
         }
         let proposal = Proposal {

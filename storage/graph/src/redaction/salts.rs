@@ -20,7 +20,7 @@ use super::Replacements;
 use super::marker::is_marker;
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, Version};
-use crate::log::effect::root::{Leaves, SaltKey, property_salt};
+use crate::log::effect::root::{LEAVES_TOGETHER, Leaves, SaltKey, property_salt};
 use crate::log::effect::{Effect, encode_effect};
 use crate::log::replica::Replica;
 use crate::log::touched::TouchedCursor;
@@ -134,6 +134,15 @@ impl Salts<'_> {
             }
         };
         found.ok_or_else(|| self.wrong(element, "lacks a salt"))
+    }
+
+    /// The hashes of the leaves of some effects of the commit, given as they are stored.
+    pub fn leaf_hashes(&self, effects: &[Effect]) -> Result<Vec<[u8; 32]>> {
+        let mut hashes = Vec::with_capacity(effects.len());
+        for effects in effects.chunks(LEAVES_TOGETHER) {
+            hashes.extend(self.leaves(effects)?.1);
+        }
+        Ok(hashes)
     }
 
     /// The leaves of some effects of the commit, and their hashes. It fails if a replaced value is not what its redaction has left.

@@ -195,10 +195,10 @@ impl Replica {
     /// Replaces the salt of a commit by those of its properties that are not redacted.
     fn expand(&self, version: Version, commit_salt: &Salt) -> Result<()> {
         let (salts, mut batch) = (self.salts(version)?, WriteBatch::new());
-        for effect in self.effects(version)? {
-            if let Effect::Element {
+        let mut expand = |effect: &Effect| {
+            if let &Effect::Element {
                 element,
-                state: Some(state),
+                state: Some(ref state),
                 ..
             } = effect
             {
@@ -211,7 +211,9 @@ impl Replica {
                     self.write_piece(&mut batch)?;
                 }
             }
-        }
+            Ok(())
+        };
+        self.each_effect_run(version, |run| run.iter().try_for_each(&mut expand))?;
         batch.put(Family::Entry, &commit_salt_key(version), &[]);
         Ok(self.store.write(batch)?)
     }

@@ -6,7 +6,7 @@ use crate::ids::KeyId;
 
 /// A bit for each of the two changes of existence, and the others for the keys of properties, which share them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Changed(u32);
+pub(crate) struct Changed(pub(super) u32);
 
 const KEY_BITS: u32 = u32::BITS - 2;
 

@@ -8,14 +8,16 @@
 use std::cell::LazyCell;
 use std::sync::Arc;
 
-use super::footprint::fact;
 use super::holders::Holders;
-use super::overlay::Written;
 use super::{Changed, Result, Transaction};
+use crate::ElementSet;
 use crate::error::GraphError;
 use crate::ids::{ElementId, IndexId, KeyId, LabelId, NodeId};
 use crate::read::RawRead;
 use crate::schema::index::{IndexSort, RuleKind, Target};
+
+/// So many unchecked elements are looked at under one lock. If they are staged, their blocks are still at hand for the check.
+const CHOSEN_TOGETHER: usize = 1_024;
 
 impl Transaction {
     /// Checks what must hold at the end of the transaction: deleted nodes have no relationships left,
@@ -34,14 +36,20 @@ impl Transaction {
         if !self.state.has_writes() {
             return Ok(());
         }
+        let checked = self.check_elements(is_end);
+        // What could not be read from disk has looked as if it had not been written, whatever came of that.
+        self.state.overlay.read_as_is().check_staged().and(checked)
+    }
+
+    fn check_elements(&self, is_end: bool) -> Result<()> {
         self.check_new_states()?;
-        let mut unfinished = Vec::new();
+        let mut unfinished = ElementSet::default();
         // What another statement can mend counts at the end only.
         let mut settle = |element: ElementId, checked: Result<()>| match checked {
             Err(GraphError::NodeStillConnected { .. } | GraphError::PropertyMissing { .. })
                 if !is_end =>
             {
-                unfinished.push(element);
+                unfinished.insert(element);
                 Ok(())
             }
             Err(error) => Err(self.concealed(element, error)?),
@@ -55,7 +63,7 @@ impl Transaction {
                 match overlay.written(element) {
                     Some(written) => (
                         overlay
-                            .unchecked_state(element)
+                            .unchecked_state(element, &written)
                             .or_else(|| written.latest().cloned()),
                         written.before().map(|(_, state)| Arc::clone(state)),
                         written.is_written_once(),
@@ -90,31 +98,38 @@ impl Transaction {
             }
         }
         let mut overlay = self.state.overlay.write_as_is();
-        overlay.unfinished.extend(unfinished);
+        overlay.unfinished.add(&unfinished);
         overlay.all_checked();
         Ok(())
     }
 
     /// The elements that are unchecked, without those of which nothing is demanded: they exist, have no rules, and hold when they did.
-    fn to_be_checked(&self, is_end: bool, has_times: bool) -> Vec<ElementId> {
+    fn to_be_checked(&self, is_end: bool, has_times: bool) -> impl Iterator<Item = ElementId> {
         let overlay = match has_times {
             true => self.state.overlay.read(),
             false => self.state.overlay.read_as_is(),
         };
-        let catalog = self.state.replica.catalog.load();
-        let mut elements = overlay.unchecked(is_end);
-        elements.retain(|element| {
-            let written = overlay.written(*element);
-            let state = written.and_then(Written::latest);
-            (has_times && written.is_some_and(|written| written.changed.meets(Changed::EXISTENCE)))
-                || state.is_none_or(|state| catalog.has_rules_of(state))
-        });
-        elements
+        let mut unchecked = overlay.unchecked(is_end, !has_times).peekable();
+        let some = move || {
+            unchecked.peek()?;
+            let catalog = self.state.replica.catalog.load();
+            let overlay = self.state.overlay.read_as_is();
+            let is_due = |element: &ElementId| {
+                overlay.written(*element).is_some_and(|written| {
+                    (has_times && written.changed.meets(Changed::EXISTENCE))
+                        || written.is_demanding(*element, &catalog)
+                })
+            };
+            Some(Vec::from_iter(
+                unchecked.by_ref().take(CHOSEN_TOGETHER).filter(is_due),
+            ))
+        };
+        std::iter::from_fn(some).flatten()
     }
 
     fn check_disconnected(&self, read: &RawRead, id: NodeId, is_new: bool) -> Result<()> {
         if !is_new {
-            self.require(fact::starting_with(fact::adjacency(&id.0.to_be_bytes())));
+            self.state.footprint.lock().adjacency(id);
         }
         let mut left = None;
         read.expand(id, None, &[], |_, relationship, _| {

@@ -145,7 +145,7 @@ impl Transaction {
         mut properties: Properties,
     ) -> Result<()> {
         self.refuse_if_restricted(VALID_TIME_WRITE)?;
-        self.check_room()?;
+        self.make_room()?;
         normalize_properties(&mut properties);
         check_storable(&properties)?;
         let latest = self

@@ -3,11 +3,9 @@
 //! Many are created together, with each lock taken once: at every lock the processor waits for all memory that it has begun to write.
 
 use super::footprint::IdFact;
-use super::overlay::{Seen, size_of_state};
-use super::{Changed, Result, Transaction, Writing, check_storable, too_large};
+use super::{Changed, Result, Transaction, Writing, check_size, check_storable};
 use crate::error::GraphError;
 use crate::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, TypeId};
-use crate::log::entry::TRANSACTION_BYTES_MAX;
 use crate::log::provenance::set_provenance;
 use crate::schema::index::Target;
 use crate::store::blocks::{BLOCK_IDS, Owner, Space};
@@ -49,7 +47,7 @@ impl Transaction {
     ) -> Result<Vec<NodeId>> {
         let writing = writing.into();
         self.check_writing(&writing)?;
-        self.check_room()?;
+        self.make_room()?;
         let mut labels = labels.to_vec();
         labels.sort_unstable();
         labels.dedup();
@@ -88,7 +86,7 @@ impl Transaction {
         writing: impl Into<Writing>,
         mut all: Vec<NewRelationship>,
     ) -> Result<Vec<RelationshipId>> {
-        self.check_room()?;
+        self.make_room()?;
         (all.iter_mut()).try_for_each(|new| make_storable(&mut new.properties))?;
         let writing = writing.into();
         self.check_writing(&writing)?;
@@ -127,9 +125,7 @@ impl Transaction {
         let mut overlay = self.state.overlay.write_as_is();
         for (id, mut state) in ids.iter().zip(states) {
             set_provenance(&mut state, writing.provenance.as_deref());
-            if overlay.bytes.max(size_of_state(&state)) > TRANSACTION_BYTES_MAX {
-                return Err(too_large());
-            }
+            check_size(&state)?;
             overlay.defer((*id).into(), writing.sequence, state);
             self.state
                 .note_write(Space::Relationships, writing.sequence);
@@ -147,9 +143,6 @@ impl Transaction {
         let mut overlay = self.state.overlay.write();
         overlay.reserve(ids.len());
         for (id, mut state) in ids.iter().zip(states) {
-            if overlay.bytes > TRANSACTION_BYTES_MAX {
-                return Err(too_large());
-            }
             let element = (*id).into();
             self.seal_new(element, &mut state)?;
             let mut state = self.created(state, writing.valid);
@@ -178,13 +171,10 @@ impl Transaction {
         let overlay = self.state.overlay.read_as_is();
         let mut shared = Vec::with_capacity(nodes.size_hint().0);
         let mut exists = |node: NodeId| {
-            if let Seen::Own(state) = overlay.see(node.into(), u64::MAX) {
+            if let Some(fate) = overlay.fate(node.into()) {
                 // What was committed ahead others may have deleted since.
-                let before = overlay
-                    .written(node.into())
-                    .and_then(|written| written.before());
-                shared.extend(before.map(|_| node.0));
-                return Ok(state.is_some());
+                shared.extend(fate.is_stored().then_some(node.0));
+                return Ok(fate.exists());
             }
             shared.push(node.0);
             match pages.listed(node.0 / BLOCK_IDS) {

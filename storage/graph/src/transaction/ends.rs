@@ -1,7 +1,5 @@
 //! A relationship holds only while both its nodes do. That is asked only where times were ever stated.
 
-use super::footprint::fact;
-use super::overlay::Written;
 use super::{Changed, Result, Transaction};
 use crate::error::GraphError;
 use crate::ids::{Direction, ElementId, NodeId, RelationshipId, SystemTime};
@@ -50,7 +48,7 @@ impl Transaction {
 
     /// The relationships that a node had at some time since an instant, as far as the view and the transaction know.
     fn ever_connected(&self, node: NodeId, since: SystemTime) -> Result<Vec<RelationshipId>> {
-        self.require(fact::starting_with(fact::adjacency(&node.0.to_be_bytes())));
+        self.state.footprint.lock().adjacency(node);
         let replica = &self.state.replica;
         let first = replica.version_or_zero(since)?.min(self.state.view);
         let found = self
@@ -77,12 +75,10 @@ impl Transaction {
     }
 
     fn check_begun(&self, id: RelationshipId) -> Result<()> {
-        let overlay = self.state.overlay.read();
-        let latest = overlay.written(id.into()).and_then(Written::latest);
-        let Some((_, start, end)) = latest.and_then(|state| ends_of(state)) else {
+        let latest = self.state.overlay.read().latest(id.into());
+        let Some((_, start, end)) = latest.as_deref().and_then(ends_of) else {
             return Ok(());
         };
-        drop(overlay);
         let said = self.said(id.into())?;
         let pieces = said
             .iter()

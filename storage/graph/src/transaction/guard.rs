@@ -300,12 +300,14 @@ impl Transaction {
         let Some(guard) = self.state.guard.load_full() else {
             return Ok(());
         };
-        let elements = self.state.overlay.read().unchecked(false);
+        let elements = self.state.overlay.read().unchecked(false, false);
         for element in elements {
             let overlay = self.state.overlay.read();
-            let written = overlay.written(element);
-            let before = written.and_then(|written| Some(Arc::clone(&written.base.as_ref()?.1)));
-            let Some(after) = written.and_then(|written| written.latest().cloned()) else {
+            let states = overlay.written(element).and_then(|written| {
+                let before = written.base.as_ref().map(|(_, state)| Arc::clone(state));
+                Some((before, Arc::clone(written.latest()?)))
+            });
+            let Some((before, after)) = states else {
                 continue;
             };
             drop(overlay);

@@ -112,8 +112,8 @@ impl Transaction {
             })?;
         }
         let overlay = self.state.overlay.read();
-        for candidate in overlay.values().range(Key::from(value)..end) {
-            holders.push(rule.element_of(candidate)?);
+        for candidate in overlay.values.range(Key::from(value)..end) {
+            holders.push(rule.element_of(&candidate)?);
         }
         holders.sort_unstable();
         holders.dedup();

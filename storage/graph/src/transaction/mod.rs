@@ -5,7 +5,6 @@
 //! to hold under either isolation. At the end its writes become effects, which the sequencer
 //! certifies.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -15,26 +14,26 @@ use parking_lot::{Mutex, RwLock};
 use self::footprint::{Footprint, fact};
 use self::guard::Guard;
 use self::new_tokens::OwnTokens;
-use self::overlay::{ElementWrites, Overlay, OverlayLock, Seen, size_of_state};
+use self::overlay::{ElementWrites, KeySet, Overlay, OverlayLock, Seen, size_of_state};
 use crate::error::GraphError;
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime, TypeId, Version};
-use crate::log::entry::TRANSACTION_BYTES_MAX;
 use crate::log::leadership::Leader;
 use crate::log::provenance::set_provenance;
 use crate::log::replica::Replica;
 use crate::personal::SubjectTrace;
-use crate::personal::lookup::Token;
 use crate::read::{RawRead, place};
 use crate::schema::catalog::Catalog;
 use crate::schema::index::RuleDefinition;
 use crate::store::blocks::Space;
-use crate::store::encoding::record::ElementState;
+use crate::store::encoding::EncodeError;
+use crate::store::encoding::record::{ElementState, RECORD_BYTES_MAX};
 use crate::store::rows::Key;
 use crate::store::rows::meta::TokenKind;
 use crate::value::Value;
 
 mod changed;
+mod chunks;
 mod constraints;
 mod corrections;
 mod create;
@@ -50,6 +49,7 @@ pub(crate) mod overlay;
 pub(crate) mod personal;
 pub(crate) mod retry_queue;
 pub(crate) mod rules;
+pub(crate) mod staging;
 mod texts;
 mod updates;
 mod valid;
@@ -63,6 +63,7 @@ pub use texts::TERM_ROWS_MAX;
 pub use valid::Writing;
 
 use self::notes::Notes;
+use self::staging::Progress;
 
 type Result<T> = std::result::Result<T, GraphError>;
 
@@ -110,6 +111,14 @@ pub struct Mark {
     schema: usize,
 }
 
+impl Mark {
+    /// The point before any write.
+    const START: Self = Self {
+        journal: 0,
+        schema: 0,
+    };
+}
+
 /// A transaction. Its writes are gone unless it is committed.
 pub struct Transaction {
     state: Arc<TransactionState>,
@@ -142,8 +151,10 @@ pub(crate) struct TransactionState {
     guard: ArcSwapOption<Guard>,
     /// Whether values may have to be sealed. A declaration after its start has its commit fail, as any change of the schema does.
     has_personal: bool,
-    /// The personal values that it has written, with the ids of their elements.
-    sealed: Mutex<BTreeSet<(Token, u64)>>,
+    /// The rows of the tokens of the personal values that it has written, each with the id of its element. Locked after the overlay.
+    sealed: Mutex<KeySet>,
+    /// What others learn of it, once it is staged.
+    progress: OnceLock<Arc<Progress>>,
     /// See [`Transaction::trace`].
     trace: ArcSwapOption<SubjectTrace>,
 }
@@ -159,6 +170,7 @@ impl TransactionState {
         Arc::new(Self {
             has_personal: replica.catalog.load().has_personal(),
             sealed: Mutex::default(),
+            progress: OnceLock::new(),
             trace: ArcSwapOption::empty(),
             graph,
             replica,
@@ -280,7 +292,7 @@ impl OwnWrites {
     }
 
     /// The writes that it does not see, and all from now on.
-    pub fn watch(&self) -> Arc<ElementWrites> {
+    pub fn watch(&self) -> Arc<Mutex<ElementWrites>> {
         self.state.overlay.write().watch(self.below)
     }
 
@@ -389,10 +401,16 @@ impl Transaction {
         self.state.has_writes() || !self.state.schema.lock().is_empty()
     }
 
+    /// Whether it has created an element.
+    #[must_use]
+    pub fn has_created(&self, element: ElementId) -> bool {
+        self.raw_read().is_created_here(element)
+    }
+
     /// About how much memory its writes take.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {
-        self.state.overlay.read_as_is().memory
+        self.state.overlay.read_as_is().memory_bytes()
     }
 
     /// The number of the leadership under which it was begun, and alone can commit.
@@ -454,14 +472,12 @@ impl Transaction {
         self.state.footprint.lock().range(&range.0, &range.1);
     }
 
-    fn check_room(&self) -> Result<()> {
+    /// Prepares a write to elements. No lock of the overlay may be held.
+    fn make_room(&self) -> Result<()> {
         if !self.state.schema.lock().is_empty() {
             return Err(GraphError::SchemaAndData);
         }
-        if self.state.overlay.read_as_is().bytes > TRANSACTION_BYTES_MAX {
-            return Err(too_large());
-        }
-        Ok(())
+        self.stage_if_large()
     }
 
     /// Gives an element a state that it had once. One that was deleted since is there again under its id, and its past
@@ -473,14 +489,14 @@ impl Transaction {
         mut state: ElementState,
     ) -> Result<()> {
         self.refuse_if_restricted("an undo")?;
-        self.check_room()?;
+        self.make_room()?;
         self.leader()?;
         self.seal_anew(element, [&mut state])?;
         if let ElementState::Relationship { start, end, .. } = &state {
             self.check_ends([*start, *end].into_iter(), self.has_stated_times())?;
         }
         // Of two transactions that bring it back, one has to see the other.
-        self.state.footprint.lock().point(&fact::element(element));
+        self.state.footprint.lock().record(element);
         let mut overlay = self.state.overlay.write();
         self.put(
             &mut overlay,
@@ -520,11 +536,8 @@ impl Transaction {
         changed: Changed,
         state: Option<ElementState>,
     ) -> Result<()> {
-        // One value may be named in a list many times over, and then takes little until it is written.
-        if state.as_ref().map_or(0, size_of_state) > TRANSACTION_BYTES_MAX {
-            return Err(too_large());
-        }
         if let Some(state) = &state {
+            check_size(state)?;
             Self::note_values(catalog, overlay, element, &state.recent());
         }
         overlay.put(element, writing, changed, state);
@@ -543,9 +556,7 @@ impl Transaction {
             return;
         }
         let rules = catalog.rules_of(state);
-        let before = overlay
-            .written(element)
-            .and_then(|written| written.latest().cloned());
+        let before = overlay.latest(element);
         let is_own = overlay.has_state(element);
         let is_noted = is_own
             && !state.has_timeline()
@@ -563,7 +574,7 @@ impl Transaction {
 
     /// Reads the state of an element in the view into the overlay, if it is not there.
     fn note_base(&self, overlay: &mut Overlay, element: ElementId) -> Result<()> {
-        if overlay.written(element).is_some() {
+        if overlay.fetch(element) {
             return Ok(());
         }
         let TransactionState { replica, view, .. } = &*self.state;
@@ -596,6 +607,7 @@ impl Transaction {
         let mut overlay = self.state.overlay.write();
         overlay.rollback_to(mark.journal);
         if overlay.is_empty() {
+            *self.state.sealed.lock() = KeySet::default();
             for first in &self.state.first_writes {
                 first.store(u64::MAX, Ordering::Relaxed);
             }
@@ -607,10 +619,11 @@ impl Transaction {
     pub fn rollback(self) {}
 }
 
-/// The error for more changes than go into one commit.
-const fn too_large() -> GraphError {
-    GraphError::TransactionTooLarge {
-        limit: TRANSACTION_BYTES_MAX,
+/// Refuses a state that no record can hold. One value may be named in a list many times over, and then takes little until it is encoded.
+fn check_size(state: &ElementState) -> Result<()> {
+    match size_of_state(state) {
+        bytes if bytes > RECORD_BYTES_MAX => Err(EncodeError::TooLarge { bytes }.into()),
+        _ => Ok(()),
     }
 }
 

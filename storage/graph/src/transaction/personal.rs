@@ -19,6 +19,7 @@ use crate::schema::catalog::{Catalog, ReadCatalog};
 use crate::schema::index::{RuleDefinition, RuleKind};
 use crate::store::encoding::record::{ElementState, set_property};
 use crate::store::rows::meta::CUSTODY_FORMAT;
+use crate::store::rows::prefix_end;
 use crate::value::{Sealed, Value};
 use crate::{Period, Sequence};
 
@@ -52,8 +53,8 @@ impl OwnWrites {
     /// The ids of the elements that the transaction has given a personal value.
     pub fn sealed_with(&self, token: Token) -> Vec<u64> {
         let all = self.state.sealed.lock();
-        all.range((token, 0)..=(token, u64::MAX))
-            .map(|(_, id)| *id)
+        let rows = all.range(token.row()..prefix_end(&token.row()));
+        rows.filter_map(|row| Some(u64::from_be_bytes(*row.last_chunk()?)))
             .collect()
     }
 }
@@ -228,7 +229,9 @@ impl Transaction {
                 let token = replica
                     .lookups
                     .token(rule.id, &cipher.open(key, value.clone())?);
-                self.state.sealed.lock().insert((token, place(element).1));
+                let mut row = token.row();
+                row.extend_from_slice_copy(&place(element).1.to_be_bytes());
+                self.state.sealed.lock().insert(row, true);
             }
         }
         // A value that replaces a sealed one is sealed too, even if the node has lost its label.

@@ -43,9 +43,20 @@ pub struct Wants {
     keys: Arc<WriteKeys>,
     /// How long it took, from its begin to its commit.
     took: Duration,
+    /// Whether it was staged. Such a transaction may take hours, and would never commit if others waited for seconds only.
+    is_staged: bool,
 }
 
 impl Wants {
+    fn of(proposal: &Proposal, took: Duration) -> Self {
+        Self {
+            footprint: Arc::clone(&proposal.footprint),
+            keys: Arc::clone(&proposal.keys),
+            took,
+            is_staged: proposal.is_staged(),
+        }
+    }
+
     /// About how much memory it takes.
     #[must_use]
     pub fn size(&self) -> usize {
@@ -189,7 +200,7 @@ impl Line {
 /// or this is dropped.
 pub struct Attempts {
     line: Arc<Line>,
-    /// The longest that others wait for an attempt.
+    /// The longest that others wait for an attempt that is not staged.
     honoured_max: Duration,
     place: Option<u64>,
     wants: Option<Wants>,
@@ -230,7 +241,7 @@ impl Attempts {
         info: CommitInfo,
         is_over: IsOver<'_>,
     ) -> Result<Committed, CommitError> {
-        let committed = transaction.commit_by(info, |graph, proposal| {
+        let committed = transaction.commit_by(info, is_over, |graph, proposal| {
             let leader = Arc::clone(&proposal.leader);
             leader.commit_in_line(graph, proposal, self, is_over)
         });
@@ -280,11 +291,7 @@ impl Attempts {
 
     /// Takes a place with what a proposal read and wrote.
     pub(crate) fn stand(&mut self, proposal: &Proposal) {
-        let wants = Wants {
-            footprint: Arc::clone(&proposal.footprint),
-            keys: Arc::clone(&proposal.keys),
-            took: self.began.elapsed(),
-        };
+        let wants = Wants::of(proposal, self.began.elapsed());
         self.place = Some(self.line.stand(self.place, wants.clone()));
         self.wants = Some(wants);
     }
@@ -301,11 +308,7 @@ impl Attempts {
     pub(crate) fn is_in_turn(&self, proposal: &Proposal) -> bool {
         let places = self.line.places.lock();
         places.by_age.is_empty() || {
-            let wants = Wants {
-                footprint: Arc::clone(&proposal.footprint),
-                keys: Arc::clone(&proposal.keys),
-                took: Duration::ZERO,
-            };
+            let wants = Wants::of(proposal, Duration::ZERO);
             (places.in_the_way(self.place, &wants, Turn::Commit)).is_none()
         }
     }
@@ -319,8 +322,12 @@ impl Attempts {
     }
 
     fn honoured(&self) -> Duration {
-        let took = self.wants.as_ref().map_or(Duration::ZERO, |last| last.took);
-        (took * 2 + HONOURED_MIN).min(self.honoured_max)
+        let last = self.wants.as_ref();
+        let honoured = last.map_or(Duration::ZERO, |last| last.took) * 2 + HONOURED_MIN;
+        match last.is_some_and(|last| last.is_staged) {
+            true => honoured,
+            false => honoured.min(self.honoured_max),
+        }
     }
 
     fn leave(&mut self) {

@@ -276,16 +276,15 @@ impl Transaction {
         // An element of the view that the transaction has written is judged by what it is now.
         let is_other = |other| other != element && !overlay.has_state(other);
         let mut existing = replica.having(rule, start, *view, is_other)?;
-        let values = overlay.has_several().then(|| overlay.values());
-        for candidate in values
-            .map(|all| all.range(Key::from(start)..end))
-            .unwrap_or_default()
-        {
-            let other = rule.element_of(candidate)?;
-            let state = overlay.written(other).and_then(|written| written.latest());
-            let has_row =
-                state.is_some_and(|state| rule.rows_of_state(other, state).contains(candidate));
-            if other != element && has_row {
+        let candidates =
+            (overlay.has_several()).then(|| overlay.values.range(Key::from(start)..end));
+        for candidate in candidates.into_iter().flatten() {
+            let other = rule.element_of(&candidate)?;
+            let has_row = |state: Arc<ElementState>| {
+                let rows = rule.rows_of_state(other, &state);
+                rows.iter().any(|row| row[..] == *candidate)
+            };
+            if other != element && overlay.latest(other).is_some_and(has_row) {
                 existing = existing.or(Some(other));
             }
         }

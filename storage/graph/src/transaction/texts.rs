@@ -1,88 +1,61 @@
-//! How many rows of full-text indexes one commit may change.
+//! How many rows of full-text indexes the change of one element may end and begin.
 //!
-//! A text has a row for each of its distinct terms, and whoever applies the commit holds them all at once,
-//! some 200 bytes each. The entry itself may be of 64 MiB, which can be ten million terms; so they are
-//! counted before the commit is proposed. Texts shorter than the limit cannot have more terms than it, so
-//! only a transaction that writes megabytes of text is counted term by term.
+//! A text has a row for each of its distinct terms, and whoever applies a change holds them all at once, some 200 bytes each. A record may
+//! have ten million terms, so they are counted before the commit is proposed. Texts shorter than the limit cannot have more terms than
+//! it, so only megabytes of text are counted term by term.
 
 use std::collections::HashSet;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
 
-use super::overlay::Overlay;
-use super::{Result, Transaction};
+use super::Result;
 use crate::error::GraphError;
 use crate::schema::catalog::Catalog;
 use crate::schema::index::fulltext::{Fulltext, texts};
-use crate::schema::index::{IndexSort, RuleDefinition, RuleKind};
+use crate::schema::index::{IndexSort, RuleKind};
 use crate::store::encoding::record::ElementState;
 use crate::value::Value;
 
-/// A commit may end and begin so many rows of full-text indexes.
+/// The change of one element may end and begin so many rows of full-text indexes.
 pub const TERM_ROWS_MAX: usize = 4 << 20;
 
-impl Transaction {
-    /// Refuses a transaction whose texts have too many terms.
-    pub(super) fn check_texts(&self) -> Result<()> {
-        self.check_texts_within(TERM_ROWS_MAX)
-    }
+/// About the memory that a term takes while it is applied, and the bytes of text in which one is expected.
+const TERM_MEMORY: usize = 200;
+const TERM_BYTES: usize = 4;
 
-    fn check_texts_within(&self, limit: usize) -> Result<()> {
-        let catalog = self.state.replica.catalog.load_full();
-        let mut rules = catalog.all_rules();
-        if !rules.any(|rule| rule.is_kept() && rule.kind.is_fulltext()) {
-            return Ok(());
-        }
-        let overlay = self.state.overlay.read_as_is();
-        let mut bytes = 0_usize;
-        each_text(&catalog, &overlay, &mut |_, value| {
-            bytes += texts(value).map(|text| text.len() + 1).sum::<usize>();
-            Ok(())
-        })?;
-        if bytes <= limit {
-            return Ok(());
-        }
-        let mut rows = 0;
-        each_text(&catalog, &overlay, &mut |settings, value| {
-            rows += term_count(settings, value, limit + 1);
-            match rows > limit {
-                true => Err(GraphError::TooManyTerms { limit }),
-                false => Ok(()),
-            }
-        })
-    }
-}
-
-/// Visits the values that full-text indexes had and get of what a transaction changed.
-fn each_text(
+/// About the memory that the full-text indexes need to apply a change of an element from one state to another.
+///
+/// # Errors
+/// The change has more than `limit` terms.
+pub(super) fn memory_of_terms(
     catalog: &Catalog,
-    overlay: &Overlay,
-    visit: &mut dyn FnMut(Fulltext, &Value) -> Result<()>,
-) -> Result<()> {
-    for (_, written) in overlay.elements().filter(|(_, of)| of.is_changed()) {
-        let before = written.before().map(|(_, state)| &**state);
-        let after = written.latest().map(|state| &**state);
-        for state in [before, after].into_iter().flatten() {
-            for rule in catalog.rules_of(state) {
-                if let RuleKind::Index(IndexSort::Fulltext(settings)) = rule.kind
-                    && rule.values_differ(before, after)
-                {
-                    each_value(rule, state, &mut |value| visit(settings, value))?;
-                }
+    [before, after]: [Option<&ElementState>; 2],
+    limit: usize,
+) -> Result<usize> {
+    let mut values = Vec::new();
+    for state in [before, after].into_iter().flatten() {
+        for rule in catalog.rules_of(state) {
+            if let RuleKind::Index(IndexSort::Fulltext(settings)) = rule.kind
+                && rule.values_differ(before, after)
+            {
+                values.extend(
+                    rule.keys
+                        .iter()
+                        .filter_map(|key| Some((settings, state.property(*key)?))),
+                );
             }
         }
     }
-    Ok(())
-}
-
-fn each_value(
-    rule: &RuleDefinition,
-    state: &ElementState,
-    visit: &mut dyn FnMut(&Value) -> Result<()>,
-) -> Result<()> {
-    let mut values = rule.keys.iter().filter_map(|key| state.property(*key));
-    values.try_for_each(visit)
+    let all = values.iter().flat_map(|(_, value)| texts(value));
+    let bytes: usize = all.map(|text| text.len() + 1).sum();
+    let terms = values
+        .iter()
+        .map(|(settings, value)| term_count(*settings, value, limit + 1));
+    match bytes > limit && terms.sum::<usize>() > limit {
+        true => Err(GraphError::TooManyTerms { limit }),
+        false => Ok(bytes / TERM_BYTES * TERM_MEMORY),
+    }
 }
 
 /// How many distinct terms a value has, counted up to a number of them.
@@ -107,10 +80,10 @@ mod tests {
 
     use super::*;
     use crate::graph::Graph;
-    use crate::ids::{LabelId, NodeId};
+    use crate::ids::LabelId;
     use crate::log::commit::CommitInfo;
     use crate::schema::index::Target;
-    use crate::transaction::{Isolation, Sequence};
+    use crate::transaction::Isolation;
 
     fn graph_with_index() -> (Arc<Graph>, LabelId, crate::ids::KeyId) {
         let graph = Graph::in_memory().unwrap();
@@ -131,52 +104,25 @@ mod tests {
     }
 
     #[test]
-    fn terms_are_counted_once_for_each_text() {
+    fn terms_count_once_and_only_where_they_end_or_begin() {
         let (graph, label, key) = graph_with_index();
-        let transaction = graph.begin(Isolation::Serializable);
-        let write = |text: &str| -> NodeId {
-            let properties = vec![(key, Value::string(text))];
-            transaction
-                .create_node(Sequence(0), &[label], properties)
-                .unwrap()
+        let catalog = graph.replica().catalog.load_full();
+        let node = |labels: &[LabelId], text: &str| ElementState::Node {
+            labels: labels.to_vec(),
+            properties: vec![(key, Value::string(text))],
         };
-        write(&"same ".repeat(100));
-        write("a b c");
-        transaction
-            .create_node(
-                Sequence(0),
-                &[],
-                vec![(key, Value::string("no label here"))],
-            )
-            .unwrap();
-        assert!(transaction.check_texts_within(4).is_ok());
-        let refused = transaction.check_texts_within(3);
-        assert!(matches!(
-            refused,
-            Err(GraphError::TooManyTerms { limit: 3 })
-        ));
-    }
-
-    #[test]
-    fn what_ends_counts_like_what_begins_and_what_stays_does_not() {
-        let (graph, label, key) = graph_with_index();
-        let transaction = graph.begin(Isolation::Serializable);
-        let other = transaction.key_id("other").unwrap();
-        let properties = vec![(key, Value::string("a b c"))];
-        let node = transaction
-            .create_node(Sequence(0), &[label], properties)
-            .unwrap();
-        transaction.commit(CommitInfo::default()).unwrap();
-
-        let transaction = graph.begin(Isolation::Serializable);
-        transaction
-            .set_property(Sequence(0), node.into(), other, Value::Int(1))
-            .unwrap();
-        assert!(transaction.check_texts_within(0).is_ok());
-        transaction
-            .set_property(Sequence(1), node.into(), key, Value::string("d e"))
-            .unwrap();
-        assert!(transaction.check_texts_within(5).is_ok());
-        assert!(transaction.check_texts_within(4).is_err());
+        let abc = node(&[label], "a b c");
+        for (before, after, terms) in [
+            (None, node(&[label], &"same ".repeat(100)), 1_usize),
+            (None, abc.clone(), 3),
+            (None, node(&[], "no label here"), 0),
+            (Some(&abc), abc.clone(), 0),
+            (Some(&abc), node(&[label], "d e"), 5),
+        ] {
+            let is_within =
+                |limit| memory_of_terms(&catalog, [before, Some(&after)], limit).is_ok();
+            assert!(is_within(terms));
+            assert!(terms == 0 || !is_within(terms - 1));
+        }
     }
 }

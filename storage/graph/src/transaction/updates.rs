@@ -1,6 +1,7 @@
 //! Changes of the properties and labels of elements that exist, and their deletion.
 
 use std::cell::OnceCell;
+use std::sync::Arc;
 
 use super::guard::Guarded;
 use super::{Changed, Result, Transaction, Writing, check_storable};
@@ -41,13 +42,11 @@ impl Transaction {
         changed: Changed,
         mut change: impl FnMut(&mut ElementState) -> bool,
     ) -> Result<()> {
-        self.check_room()?;
+        self.make_room()?;
         let mut overlay = self.state.overlay.write();
         self.note_base(&mut overlay, element)?;
-        let latest = overlay
-            .written(element)
-            .and_then(|written| written.latest());
-        if writing.valid.is_some() || latest.is_some_and(|latest| latest.has_timeline()) {
+        let latest = overlay.latest(element);
+        if writing.valid.is_some() || latest.as_ref().is_some_and(|latest| latest.has_timeline()) {
             drop(overlay);
             let state = self.changed_at_times(element, writing.valid, &mut change)?;
             // States of the past are said again with today's labels, under today's rules.
@@ -60,7 +59,7 @@ impl Transaction {
         let Some(latest) = latest else {
             return Err(GraphError::NoSuchElement(element));
         };
-        let mut state = ElementState::clone(latest);
+        let mut state = ElementState::clone(&latest);
         if change(&mut state) {
             self.put(&mut overlay, element, &writing, changed, Some(state))?;
         }
@@ -227,20 +226,20 @@ impl Transaction {
         if let Some(guarded) = self.guarded(element)? {
             guarded.check_deletion()?;
         }
-        self.check_room()?;
+        self.make_room()?;
         let mut overlay = self.state.overlay.write();
         self.note_base(&mut overlay, element)?;
-        let written = overlay.written(element);
-        let latest = written.and_then(|written| written.latest());
-        if writing.valid.is_some() || latest.is_some_and(|latest| latest.has_timeline()) {
+        let is_timed = |latest: &Arc<ElementState>| latest.has_timeline();
+        let is_timed = overlay.written(element).map(|it| it.latest().map(is_timed));
+        if writing.valid.is_some() || is_timed == Some(Some(true)) {
             drop(overlay);
             let deleted = self.deleted_at_times(element, writing.valid)?;
             return self.put_at_times(&writing, element, Changed::ENDS, deleted);
         }
-        match (written, latest) {
-            (None, _) => Err(GraphError::NoSuchElement(element)),
-            (_, None) => Ok(()),
-            _ => self.put(&mut overlay, element, &writing, Changed::ENDS, None),
+        match is_timed {
+            None => Err(GraphError::NoSuchElement(element)),
+            Some(None) => Ok(()),
+            Some(Some(_)) => self.put(&mut overlay, element, &writing, Changed::ENDS, None),
         }
     }
 }

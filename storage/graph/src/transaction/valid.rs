@@ -7,9 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::footprint::fact;
 use super::guard::VALID_TIME_WRITE;
-use super::overlay::Written;
 use super::{Changed, Result, Sequence, Transaction};
 use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
@@ -107,10 +105,11 @@ impl Transaction {
     /// What there is to go on from; `None` if there never was such an element.
     pub(super) fn latest(&self, element: ElementId) -> Result<Option<Latest>> {
         let overlay = self.state.overlay.read();
-        let is_own = overlay.has_state(element);
-        let written = overlay.written(element);
-        let latest = written.and_then(|written| written.latest()).cloned();
-        let base = written.and_then(|written| written.base.clone());
+        let (is_own, latest, base) = overlay
+            .written(element)
+            .map_or_else(Default::default, |it| {
+                (it.has_state(), it.latest().cloned(), it.base.clone())
+            });
         drop(overlay);
         if let Some(latest) = latest {
             return Ok(Some(match is_own {
@@ -144,7 +143,7 @@ impl Transaction {
             return Ok(());
         };
         // Of two transactions that speak of one that is gone, one has to see the other.
-        self.state.footprint.lock().point(&fact::element(element));
+        self.state.footprint.lock().record(element);
         let mut overlay = self.state.overlay.write();
         self.put(&mut overlay, element, writing, changed, state)
     }
@@ -366,8 +365,8 @@ impl Transaction {
         period: Period,
     ) -> Result<Option<bool>> {
         let overlay = self.state.overlay.read();
-        if overlay.has_state(element) {
-            let state = overlay.written(element).and_then(Written::latest);
+        if let Some(written) = overlay.written(element).filter(|it| it.has_state()) {
+            let state = written.latest();
             let tell =
                 |state: &Arc<_>| Encoded::of(state).holds_throughout(self.state.began(), period);
             return Ok(state.map_or(Ok(None), tell)?);
@@ -408,7 +407,10 @@ impl Transaction {
     /// The stretches of which the transaction says something about an element, with what it holds there. Those that were checked
     /// before may be left out.
     pub(super) fn said(&self, element: ElementId) -> Result<Vec<(Period, Held)>> {
-        let unchecked = self.state.overlay.read().unchecked_state(element);
+        let overlay = self.state.overlay.read();
+        let unchecked =
+            (overlay.written(element)).and_then(|it| overlay.unchecked_state(element, &it));
+        drop(overlay);
         let draft = match unchecked {
             Some(state) => Draft::of(&state)?,
             None => self.draft(element)?,

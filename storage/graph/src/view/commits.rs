@@ -26,7 +26,7 @@ impl<T> Iterator for Commits<T> {
 }
 
 fn with_cursor(record: CommitRecord) -> Result<(CommitHeader, TouchedCursor)> {
-    let cursor = TouchedCursor::of(record.header.version, &record.touched)?;
+    let cursor = TouchedCursor::of(record.header.version, record.touched)?;
     Ok((record.header, cursor))
 }
 
@@ -94,9 +94,11 @@ impl GraphRead {
             )));
         }
         self.visible_commits(versions, [is_descending, !is_counted], move |record| {
-            let touched = if is_counted { &record.touched[..] } else { &[] };
-            let nodes = touched.partition_point(|element| matches!(element, ElementId::Node(_)));
-            let counts = [nodes, touched.len() - nodes];
+            let counts = if is_counted {
+                record.touched.counts()
+            } else {
+                [0; 2]
+            };
             Ok((record.header, counts))
         })
     }

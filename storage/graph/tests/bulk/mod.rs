@@ -6,19 +6,19 @@ mod into;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use retrograph_graph::ids::{ElementId, NodeId, Version};
-use retrograph_graph::kv::{
-    Family, MemoryStore, OrderedStore, RocksOptions, RocksStore, RowCursor, SortedFile,
-    SortedFileWriter, StoreError, WriteBatch,
-};
+use retrograph_graph::kv::{Family, MemoryStore, OrderedStore, RocksOptions, RocksStore};
 use retrograph_graph::replicate::{Loopback, Pending, Refusal, Replicate, Room};
 use retrograph_graph::value::Value;
 use retrograph_graph::{
     CommitError, CommitInfo, Genesis, Graph, GraphError, GraphOptions, IsOver, Isolation, JobStep,
     Sequence,
 };
+
+use crate::watched::{Action, Watched};
 
 fn options() -> GraphOptions {
     GraphOptions {
@@ -347,91 +347,14 @@ fn a_batch_is_there_whole_or_not_at_all_wherever_the_crash_comes() {
     assert_same(&again, &graph);
 }
 
-/// A store whose flushes fail from a certain one on, as if the crash had come there.
-struct Failing {
-    inner: Arc<MemoryStore>,
-    flushes_left: std::sync::atomic::AtomicI64,
-}
-
-impl OrderedStore for Failing {
-    fn get_with(
-        &self,
-        family: Family,
-        key: &[u8],
-        read: &mut dyn FnMut(&[u8]),
-    ) -> Result<bool, StoreError> {
-        self.inner.get_with(family, key, read)
-    }
-
-    fn scan(
-        &self,
-        family: Family,
-        lower: &[u8],
-        upper: &[u8],
-        reverse: bool,
-    ) -> Result<Box<dyn RowCursor + '_>, StoreError> {
-        self.inner.scan(family, lower, upper, reverse)
-    }
-
-    fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
-        self.inner.write(batch)
-    }
-
-    fn flush(&self) -> Result<(), StoreError> {
-        if self
-            .flushes_left
-            .fetch_sub(1, std::sync::atomic::Ordering::SeqCst)
-            > 0
-        {
-            return self.inner.flush();
-        }
-        Err(StoreError::NoSpace {
-            path: "memory".into(),
-            detail: "the disk is full".to_owned(),
-        })
-    }
-
-    fn checkpoint(&self, directory: &Path) -> Result<Arc<dyn OrderedStore>, StoreError> {
-        self.inner.checkpoint(directory)
-    }
-
-    fn write_sorted(
-        &self,
-        family: Family,
-        path: &Path,
-    ) -> Result<Box<dyn SortedFileWriter + '_>, StoreError> {
-        self.inner.write_sorted(family, path)
-    }
-
-    fn ingest(&self, files: &[SortedFile]) -> Result<(), StoreError> {
-        self.inner.ingest(files)
-    }
-
-    fn compact(&self, family: Family) -> Result<(), StoreError> {
-        self.inner.compact(family)
-    }
-
-    fn approximate_size(
-        &self,
-        family: Family,
-        lower: &[u8],
-        upper: &[u8],
-    ) -> Result<u64, StoreError> {
-        self.inner.approximate_size(family, lower, upper)
-    }
-
-    fn directory(&self) -> Option<&Path> {
-        None
-    }
-}
-
 #[test]
 fn a_batch_is_applied_again_over_its_own_rows() {
     for flushes in 0..=4 {
         let inner = Arc::new(MemoryStore::new());
-        let store = Arc::new(Failing {
-            inner: Arc::clone(&inner),
-            flushes_left: std::sync::atomic::AtomicI64::new(flushes),
+        // Flushes fail from a certain one on, as if the crash had come there.
+        let left = AtomicI64::new(flushes);
+        let store = Watched::new(&inner, move |action| {
+            action == Action::Write || left.fetch_sub(1, Ordering::SeqCst) > 0
         });
         let log = Loopback::new();
         let graph = Arc::new(Graph::open(store, options()).unwrap());

@@ -16,7 +16,7 @@ use retrograph_graph::value::Value;
 use retrograph_graph::value::key::key_of;
 use retrograph_graph::{
     Column, CommitInfo, ElementState, Expansion, Genesis, Graph, GraphError, GraphOptions,
-    GraphRead, Isolation, ScanCursor, Sequence, StepBounds, Transaction,
+    GraphRead, Isolation, ScanCursor, Sequence, Staging, StepBounds, Transaction,
 };
 
 pub const LABELS: [&str; 3] = ["A", "B", "C"];
@@ -154,6 +154,10 @@ pub struct History<'a> {
 
 impl<'a> History<'a> {
     pub fn new(bench: &'a mut dyn Bench, segment_rows_min: u32) -> Self {
+        Self::staging_from(bench, segment_rows_min, Staging::THRESHOLD)
+    }
+
+    pub fn staging_from(bench: &'a mut dyn Bench, segment_rows_min: u32, threshold: usize) -> Self {
         let options = GraphOptions {
             genesis: Genesis {
                 segment_rows_min,
@@ -161,7 +165,7 @@ impl<'a> History<'a> {
             },
             // Indexes are built by the steps of the history and in no other way.
             index_builder: Some(Arc::new(|| ())),
-            ..GraphOptions::default()
+            ..crate::staged::staging_from(threshold)
         };
         Self::with_options(bench, options)
     }

@@ -1,14 +1,13 @@
 //! `graph.diff`: what differs between two versions.
 //!
 //! Only what the commits between the two touched, or what has stated times, can differ. These commits are gone through, and the elements
-//! that they touched are compared in the order of their ids, a bounded number at a time: if there are more, the
-//! commits are gone through again for those behind. So memory is bounded, however much was touched.
+//! that they touched are compared in the order of their ids.
 
 use std::sync::Arc;
 
 use retrograph_graph::ids::{ElementId, SystemTime, Version};
 use retrograph_graph::value::Value;
-use retrograph_graph::{GraphRead, Holding, Period};
+use retrograph_graph::{ElementSet, GraphRead, Holding, Period};
 
 use super::element::{change, entry, kind, state, with_times};
 use super::moment::{instant_named, state_at};
@@ -17,9 +16,6 @@ use crate::base::error::{QueryError, RuntimeError};
 use crate::base::host::Host;
 use crate::base::output::element_id;
 use crate::functions::{CallContext, Rows, text};
-
-/// How many elements are compared before the commits are gone through again.
-const ELEMENTS_MAX: usize = 1 << 20;
 
 pub(super) fn diff(
     _: &Arc<Host>,
@@ -59,10 +55,10 @@ pub(super) fn diff(
     let commits = CommitRange {
         read: read.at(from.max(to))?,
         first: from.min(to).next(),
-        changing: changing.into(),
+        changing,
     };
     let filter = Filter::read(arguments.get(2))?;
-    differences(vec![commits], views, None, filter, context)
+    differences(&[commits], views, None, filter, context)
 }
 
 /// The earlier of two views of one graph, and the later one.
@@ -227,12 +223,12 @@ pub fn compare(
     let commits = |read: &GraphRead| CommitRange {
         read: read.clone(),
         first: common.next(),
-        changing: Arc::default(),
+        changing: Vec::new(),
     };
-    let both = vec![commits(one), commits(other)];
+    let both = [commits(one), commits(other)];
     let common = one.at(common)?;
     differences(
-        both,
+        &both,
         [one.clone(), other.clone()],
         Some(common),
         Filter::default(),
@@ -243,36 +239,24 @@ pub fn compare(
 /// The elements that commits touched and that are not the same in two views. If those are of two graphs, `common` is the
 /// last state that both had.
 fn differences(
-    commits: Vec<CommitRange>,
+    commits: &[CommitRange],
     views: [GraphRead; 2],
     common: Option<GraphRead>,
     filter: Filter,
     context: &CallContext<'_>,
 ) -> Result<Rows, QueryError> {
-    let mut touched = Touched {
-        commits,
-        elements_max: ELEMENTS_MAX,
-        elements: Vec::new(),
-        has_more: false,
-    };
-    touched.gather(None, context)?;
-    let (mut next, mut second) = (0, None);
+    let touched = touched(commits, context)?;
+    let (bytes, mut touched, mut second) = (touched.bytes(), touched.into_iter(), None);
     Ok(Rows {
-        bytes: touched.bytes(),
+        bytes,
         next: Box::new(move |context| {
             if let Some(row) = second.take() {
                 return Ok(Some(row));
             }
             loop {
-                let Some(element) = touched.elements.get(next).copied() else {
-                    match touched.elements.last().copied() {
-                        Some(last) if touched.has_more => touched.gather(Some(last), context)?,
-                        _ => return Ok(None),
-                    }
-                    next = 0;
-                    continue;
+                let Some(element) = touched.next() else {
+                    return Ok(None);
                 };
-                next += 1;
                 (context.check)(0)?;
                 (context.count)(2);
                 if !filter.is_about(&views[1], element)? && !filter.is_about(&views[0], element)? {
@@ -309,144 +293,24 @@ fn differences(
 }
 
 /// The commits of a graph from one on, up to a view.
-#[derive(Clone)]
 struct CommitRange {
     read: GraphRead,
     first: Version,
     /// The elements that may differ without a commit, because of their stated times.
-    changing: Arc<[ElementId]>,
+    changing: Vec<ElementId>,
 }
 
-/// Elements that were touched by some commits, by id, nodes first.
-struct Touched {
-    commits: Vec<CommitRange>,
-    /// How many are gathered at most.
-    elements_max: usize,
-    elements: Vec<ElementId>,
-    /// Whether there are others behind them.
-    has_more: bool,
-}
-
-impl Touched {
-    fn bytes(&self) -> usize {
-        self.elements.capacity() * size_of::<ElementId>()
-    }
-
-    /// Gathers the first ones behind an element.
-    fn gather(
-        &mut self,
-        behind: Option<ElementId>,
-        context: &CallContext<'_>,
-    ) -> Result<(), QueryError> {
-        let commits = self.commits.clone();
-        self.elements.clear();
-        self.has_more = false;
-        // Where those begin that there is no room for.
-        let mut end = None;
-        let records = commits
-            .iter()
-            .flat_map(|commits| commits.read.commits(commits.first));
-        let changing = commits.iter().map(|commits| Ok(commits.changing.to_vec()));
-        for touched in records
-            .map(|record| record.map(|record| record.touched))
-            .chain(changing)
-        {
-            let touched = touched?;
-            (context.count)(1 + touched.len() as u64);
-            for element in touched {
-                if behind.is_none_or(|behind| element > behind)
-                    && end.is_none_or(|end| element < end)
-                {
-                    self.elements.push(element);
-                    if self.elements.len() >= 2 * self.elements_max {
-                        end = self.cut().or(end);
-                    }
-                }
-            }
-            (context.check)(self.bytes())?;
-        }
-        end = self.cut().or(end);
-        self.has_more = end.is_some();
-        Ok(())
-    }
-
-    /// Leaves each element once, and the first ones only if there are too many; tells the first that is left out.
-    fn cut(&mut self) -> Option<ElementId> {
-        self.elements.sort_unstable();
-        self.elements.dedup();
-        let end = self.elements.get(self.elements_max).copied();
-        self.elements.truncate(self.elements_max);
-        end
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use retrograph_graph::{CommitInfo, Graph, Isolation, Sequence};
-
-    use super::*;
-    use crate::functions::testing::with_context;
-
-    /// However few are gathered at a time, all are gathered, each once and in their order.
-    #[test]
-    fn what_was_touched_is_gathered_in_portions() {
-        let graph = Graph::in_memory().expect("a graph in memory");
-        let commit = |change: &dyn Fn(&retrograph_graph::Transaction)| {
-            let transaction = graph.begin(Isolation::Serializable);
-            change(&transaction);
-            let committed = transaction.commit(CommitInfo::default());
-            committed.expect("a commit");
-        };
-        let nodes = std::cell::RefCell::new(Vec::new());
-        commit(&|transaction| {
-            let node = || transaction.create_node(Sequence(0), &[], vec![]);
-            let made = (0..20).map(|_| node().expect("a node"));
-            nodes.borrow_mut().extend(made);
-        });
-        let nodes = nodes.into_inner();
-        for step in 0..7 {
-            commit(&|transaction| {
-                let key = transaction.key_id("n").expect("a key");
-                for at in (step..20).step_by(5).chain([3]) {
-                    let (element, value) = (nodes[at].into(), Value::Int(at as i64));
-                    let set = transaction.set_property(Sequence(0), element, key, value);
-                    set.expect("a node");
-                }
-                let type_id = transaction.type_id("R").expect("a type");
-                let [start, end] = [nodes[step], nodes[step + 1]];
-                let made =
-                    transaction.create_relationship(Sequence(0), type_id, start, end, vec![]);
-                made.expect("a relationship");
-            });
-        }
-        let read = graph.read_latest();
-        let all = |elements_max| {
-            with_context(&read, |context| {
-                let commits = CommitRange {
-                    read: read.at(Version(7)).expect("a version"),
-                    first: Version(3),
-                    changing: Arc::default(),
-                };
-                let mut touched = Touched {
-                    commits: vec![commits],
-                    elements_max,
-                    elements: Vec::new(),
-                    has_more: true,
-                };
-                let mut all: Vec<ElementId> = Vec::new();
-                while touched.has_more {
-                    let last = all.last().copied();
-                    touched.gather(last, context).expect("the store");
-                    assert!(touched.elements.len() <= elements_max);
-                    all.extend(&touched.elements);
-                }
-                all
-            })
-        };
-        let expected = all(1_000);
-        assert!(expected.is_sorted() && expected.len() >= 20, "{expected:?}");
-        for elements_max in [1, 2, 3, 7, expected.len() - 1, expected.len()] {
-            assert_eq!(all(elements_max), expected, "{elements_max}");
+/// The elements that some commits have touched.
+fn touched(commits: &[CommitRange], context: &CallContext<'_>) -> Result<ElementSet, QueryError> {
+    let mut touched = ElementSet::default();
+    for commits in commits {
+        touched.extend(commits.changing.iter().copied());
+        for record in commits.read.commits(commits.first) {
+            let record = record?;
+            (context.count)(1 + record.touched.len() as u64);
+            (context.check)(0)?;
+            touched.add(&record.touched);
         }
     }
+    Ok(touched)
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use retrograph_graph::ids::{ElementId, KeyId, LabelId, NodeId, RelationshipId, Version};
 use retrograph_graph::value::Value;
-use retrograph_graph::{ElementState, GraphError, GraphRead, Holding, Period};
+use retrograph_graph::{ElementSet, ElementState, GraphError, GraphRead, Holding, Period};
 
 use super::element::{kind, named};
 use super::moment::version_named;
@@ -316,56 +316,93 @@ fn restore_all(
     let version = version_named(&read, runner.now_us(), &arguments[0])?;
     let then = read.at(version)?;
     // What no later commit touched is as it was.
-    let mut touched = BTreeSet::new();
+    let mut touched = ElementSet::default();
     for record in read.commits(version.next()) {
-        touched.extend(record?.touched);
+        touched.add(&record?.touched);
     }
-    // What is deleted goes relationships first; what comes back does so nodes first.
-    let mut others = Vec::new();
     let timed = timed(&read, &touched, version)?;
-    for element in touched.into_iter().rev() {
-        let is_timed = timed.contains(&element);
-        match known(&then, element, is_timed)? {
-            None => drop(put(element, None, is_timed, runner, sink)?),
-            Some(_) => others.push((element, is_timed)),
+    in_order_of_undo(&touched, &timed, &then, |element, existed| {
+        let is_timed = timed.contains(element);
+        let after = if existed {
+            known(&then, element, is_timed)?
+        } else {
+            None
+        };
+        put(element, after, is_timed, runner, sink).map(drop)
+    })
+}
+
+/// Visits elements, and says whether each existed in an earlier view. What did not exist comes first, relationships before nodes, so
+/// that it can be deleted in this order. The others follow with nodes before relationships.
+fn in_order_of_undo(
+    elements: &ElementSet,
+    timed: &ElementSet,
+    then: &GraphRead,
+    mut visit: impl FnMut(ElementId, bool) -> Result<(), QueryError>,
+) -> Result<(), QueryError> {
+    let mut new = ElementSet::default();
+    for element in elements {
+        let existed = match element {
+            _ if timed.contains(element) => known(then, element, true)?.is_some(),
+            ElementId::Node(id) => then.node_exists(id)?,
+            ElementId::Relationship(id) => then.relationship_exists(id)?,
+        };
+        if !existed {
+            new.insert(element);
         }
     }
-    for (element, is_timed) in others.into_iter().rev() {
-        let after = known(&then, element, is_timed)?;
-        put(element, after, is_timed, runner, sink)?;
-    }
-    Ok(())
+    new.iter()
+        .rev()
+        .try_for_each(|element| visit(element, false))?;
+    let mut others = elements.iter().filter(|element| !new.contains(*element));
+    others.try_for_each(|element| visit(element, true))
 }
 
 /// Which of the elements that are taken back are so for all of time: those of which times were stated since a version, and
 /// all that are connected to these through others of them, as a relationship cannot hold outside of the times of its ends.
 fn timed(
     read: &GraphRead,
-    taken_back: &BTreeSet<ElementId>,
+    taken_back: &ElementSet,
     since: Version,
-) -> Result<BTreeSet<ElementId>, QueryError> {
-    let mut next = Vec::new();
-    for &element in taken_back {
+) -> Result<ElementSet, QueryError> {
+    let mut timed = ElementSet::default();
+    for element in taken_back {
         if read.has_times_since(element, since)? {
-            next.push(element);
+            timed.insert(element);
         }
     }
-    let mut neighbours: BTreeMap<ElementId, Vec<ElementId>> = BTreeMap::new();
-    for &element in taken_back.iter().filter(|_| !next.is_empty()) {
-        if let ElementId::Relationship(id) = element
-            && let Some((_, start, end)) = read.ends_ever(id)?
+    if timed.is_empty() {
+        return Ok(timed);
+    }
+    // Only the links between elements that are not known to be timed are kept.
+    let (mut neighbours, mut next) = (
+        BTreeMap::<ElementId, Vec<ElementId>>::new(),
+        ElementSet::default(),
+    );
+    for id in taken_back.relationships() {
+        let ends = read
+            .ends_ever(id)?
+            .into_iter()
+            .flat_map(|(_, start, end)| [start, end]);
+        for end in ends
+            .map(ElementId::Node)
+            .filter(|end| taken_back.contains(*end))
         {
-            let ends = [start, end].map(ElementId::Node).into_iter();
-            for end in ends.filter(|end| taken_back.contains(end)) {
-                neighbours.entry(end).or_default().push(element);
-                neighbours.entry(element).or_default().push(end);
+            let pair = [end, id.into()];
+            if pair.iter().any(|it| timed.contains(*it)) {
+                next.extend(pair.into_iter().filter(|it| timed.insert(*it)));
+            } else {
+                neighbours.entry(end).or_default().push(id.into());
+                neighbours.entry(id.into()).or_default().push(end);
             }
         }
     }
-    let mut timed = BTreeSet::new();
-    while let Some(element) = next.pop() {
-        timed.insert(element);
-        next.extend(neighbours.remove(&element).unwrap_or_default());
+    while !next.is_empty() {
+        timed.add(&next);
+        next = next
+            .iter()
+            .flat_map(|it| neighbours.remove(&it).unwrap_or_default())
+            .collect();
     }
     Ok(timed)
 }
@@ -426,80 +463,80 @@ fn revert(arguments: &[Value], runner: &mut dyn Runner, sink: Sink<'_>) -> Resul
         ))
         .into());
     }
-    let (before, touched) = (
-        Version(version.0 - 1),
-        record.touched.iter().copied().collect(),
-    );
+    let (touched, before) = (&record.touched, Version(version.0 - 1));
+    let (timed, before) = (&timed(&read, touched, before)?, &read.at(before)?);
     let mut reverting = Reverting {
         version,
-        before: read.at(before)?,
-        timed: timed(&read, &touched, before)?,
+        before,
         after: read.at(version)?,
         now: runner.read(),
         touched,
         later: BTreeMap::new(),
         own: None,
     };
-    let mut changes = Vec::new();
-    for element in &record.touched {
-        if let Some(change) = reverting.undo(*element)? {
-            changes.push((*element, change));
+    // The times of an element depend on those of its neighbours, so they are checked before anything is changed.
+    timed
+        .iter()
+        .try_for_each(|element| reverting.check_timed(element))?;
+    in_order_of_undo(touched, timed, before, |element, _| {
+        let is_timed = timed.contains(element);
+        let change = match is_timed {
+            true => Some(known(before, element, true)?),
+            false => reverting.undo(element)?,
+        };
+        // Once something stands in the way, the statement fails and only looks for what else does.
+        if let Some(after) =
+            change.filter(|_| reverting.later.is_empty() && reverting.own.is_none())
+        {
+            put(element, after, is_timed, runner, sink)?;
         }
-    }
-    reverting.check(version)?;
-    // As in `restore_all`.
-    let (deleted, others): (Vec<_>, Vec<_>) =
-        changes.into_iter().partition(|(_, after)| after.is_none());
-    for (element, after) in deleted.into_iter().rev().chain(others) {
-        let is_timed = reverting.timed.contains(&element);
-        put(element, after, is_timed, runner, sink)?;
-    }
-    Ok(())
+        Ok(())
+    })?;
+    reverting.check(version)
 }
 
 /// What is needed to take back a commit.
-struct Reverting {
+struct Reverting<'r> {
     version: Version,
-    before: GraphRead,
+    before: &'r GraphRead,
     after: GraphRead,
     now: GraphRead,
-    touched: BTreeSet<ElementId>,
-    /// Those of them that are taken back for all of time.
-    timed: BTreeSet<ElementId>,
+    touched: &'r ElementSet,
     /// Later commits that stand in the way, each with an element that it changed.
     later: BTreeMap<Version, ElementId>,
     /// An element that the running transaction has changed itself, which belongs to no commit yet.
     own: Option<ElementId>,
 }
 
-impl Reverting {
-    /// What an element has to become; none if nothing has to change.
-    fn undo(&mut self, element: ElementId) -> Result<Option<Option<Known>>, QueryError> {
-        let is_timed = self.timed.contains(&element);
-        let before = known(&self.before, element, is_timed)?;
-        let after = known(&self.after, element, is_timed)?;
-        let now = known(&self.now, element, is_timed)?;
-        if is_timed {
-            // What holds when is taken back as a whole.
-            let is_as_left = match (&after, &now) {
-                (Some(after), Some(now)) => after.is_same(now),
-                (after, now) => after.is_none() && now.is_none(),
-            };
-            if !is_as_left {
-                self.blocked(element, |_, _| true)?;
-            }
-            if before.is_none() {
-                self.check_unused(element)?;
-            }
-            return Ok(Some(before));
+impl Reverting<'_> {
+    /// Notes what stands in the way of an element whose times are taken back as a whole.
+    fn check_timed(&mut self, element: ElementId) -> Result<(), QueryError> {
+        let is_as_left = match (
+            known(&self.after, element, true)?,
+            known(&self.now, element, true)?,
+        ) {
+            (Some(after), Some(now)) => after.is_same(&now),
+            (after, now) => after.is_none() && now.is_none(),
+        };
+        if !is_as_left {
+            self.blocked(element, |_, _| true)?;
         }
-        let [before, after, now] = [before, after, now].map(|of| of.map(|of| of.state));
-        let undone = self.undo_state(element, before, after, now)?;
+        if known(self.before, element, true)?.is_none() {
+            self.check_unused(element)?;
+        }
+        Ok(())
+    }
+
+    /// What an element has to become whose times were not stated; none if nothing has to change.
+    fn undo(&mut self, element: ElementId) -> Result<Option<Option<Known>>, QueryError> {
+        let [before, after, now] =
+            [self.before, &self.after, &self.now].map(|read| state(read, element));
+        let undone = self.undo_state(element, before?, after?, now?)?;
         let plain = |state| Known { state, times: None };
         Ok(undone.map(|state| state.map(plain)))
     }
 
-    /// The same for an element whose times were not stated.
+    /// The same, given its states before the commit, after it, and now.
     fn undo_state(
         &mut self,
         element: ElementId,
@@ -517,7 +554,7 @@ impl Reverting {
             }
             (Some(before), None, None) => {
                 for end in ends(&before).into_iter().flatten() {
-                    if !self.now.node_exists(end)? && !self.touched.contains(&end.into()) {
+                    if !self.now.node_exists(end)? && !self.touched.contains(end.into()) {
                         self.blocked(end.into(), |_, now| now.is_none())?;
                     }
                 }
@@ -586,7 +623,7 @@ impl Reverting {
             found.push(relationship)
         })?;
         for relationship in found {
-            if !self.touched.contains(&relationship.into()) {
+            if !self.touched.contains(relationship.into()) {
                 self.blocked(relationship.into(), |earlier, _| earlier.is_none())?;
             }
         }

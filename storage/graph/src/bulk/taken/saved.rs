@@ -113,10 +113,9 @@ impl Source<'_> {
         let mut budget = (self.rows() / ROWS_PER_CHANGE).checked_sub(latest.0 - version.0)?;
         let (versions, mut elements) = (version.next()..latest.next(), Vec::new());
         for commit in CommitScan::new(self.replica.clone(), versions, false, record_of) {
-            let mut touched = commit.ok()?.touched;
-            touched.retain(|element| place(*element).0 == self.rule.space());
-            budget = budget.checked_sub(touched.len() as u64)?;
-            elements.extend(touched);
+            let (touched, space) = (commit.ok()?.touched, self.rule.space());
+            budget = budget.checked_sub(touched.counts()[space as usize] as u64)?;
+            elements.extend(touched.iter().filter(|element| place(*element).0 == space));
         }
         elements.sort_unstable();
         elements.dedup();

@@ -1,10 +1,10 @@
 //! The rows of sets that end with one commit. They are gathered, and then read and moved in the order of their keys.
 
-use super::segments::{EndingRow, Segments};
+use super::segments::EndingRow;
 use super::{Stop, lookup};
-use crate::ids::Version;
+use crate::error::GraphError;
 use crate::store::key_list::{KeyList, order};
-use crate::store::kv::{Family, OrderedStore, WriteBatch};
+use crate::store::kv::{Family, OrderedStore};
 use crate::store::rows::{ADJACENCY_TYPE_PREFIX_BYTES, AdjacencyKey, index_prefix_bytes};
 
 /// See the module.
@@ -26,14 +26,11 @@ impl Closings {
         self.index.push(row);
     }
 
-    /// Moves the rows to the history rows of their sets.
-    pub fn close(
+    /// Reads the rows, and hands those of each family to `close` in ascending order.
+    pub fn each_family(
         &self,
         store: &dyn OrderedStore,
-        segments: &mut Segments,
-        version: Version,
-        rows_min: u32,
-        batch: &mut WriteBatch,
+        mut close: impl FnMut(Family, &[EndingRow<'_>]) -> Result<(), GraphError>,
     ) -> Result<(), Stop> {
         // The rows of a relationship began together, so one is read for both.
         for (family, keys, alike) in [
@@ -65,7 +62,7 @@ impl Closings {
                     family.name()
                 )));
             }
-            segments.close(store, family, &rows, version, rows_min, batch)?;
+            close(family, &rows)?;
         }
         Ok(())
     }

@@ -43,7 +43,7 @@ const RESERVED_EFFECTS: Range<u64> = 8..16_384;
 
 /// The elements that a commit changes.
 #[derive(Default)]
-struct Changed {
+pub(super) struct Changed {
     /// Each with the version of the record that it replaces.
     elements: Vec<(ElementId, Option<Version>)>,
     /// Of each the record before and after; empty if there is none.
@@ -65,8 +65,13 @@ impl Changed {
             .push_written(|bytes| new.map_or(Ok(()), |new| record_at(version, new, bytes)))
     }
 
+    /// About its bytes of memory.
+    pub fn size(&self) -> usize {
+        self.records.size() + self.elements.len() * size_of::<Change<'_>>()
+    }
+
     /// Fails unless each element has the record that its effect names.
-    fn changes(&self) -> Result<Vec<Change<'_>>, Stop> {
+    pub fn changes(&self) -> Result<Vec<Change<'_>>, Stop> {
         let mut changes = Vec::with_capacity(self.elements.len());
         for (at, &(element, previous)) in self.elements.iter().enumerate() {
             let before = match previous {
@@ -122,10 +127,10 @@ pub(super) struct Application<'a> {
     pub(super) catalog: Arc<Catalog>,
     /// The catalog with the commit's changes, if it has any.
     pub(super) changed_catalog: Option<Catalog>,
-    counts: BTreeMap<Statistic, i64>,
+    pub(super) counts: BTreeMap<Statistic, i64>,
     pub(super) closings: Closings,
     pub(super) touched: Touched,
-    effects: u64,
+    pub(super) effects: u64,
     changed: Changed,
     /// The time of the commit.
     time: SystemTime,
@@ -142,50 +147,20 @@ impl Replica {
         header: (&[u8], &CommitHeader),
         effects: &[u8],
     ) -> Result<(), Stop> {
-        let version = header.1.version;
-        let mut application = Application {
-            replica: self,
-            version,
-            batch,
-            catalog: self.catalog.load_full(),
-            changed_catalog: None,
-            counts: BTreeMap::new(),
-            closings: Closings::default(),
-            touched: Touched::default(),
-            effects: 0,
-            changed: Changed::default(),
-            time: header.1.time,
-            told: Vec::new(),
-            machine,
-        };
+        let mut application = Application::new(self, machine, batch, header.1);
         if RESERVED_EFFECTS.contains(&header.1.effect_count) {
             // The commit has some rows of its own.
             let count = header.1.effect_count as usize + 8;
             let bytes = effects.len() + count * BYTES_PER_EFFECT;
             application.batch.reserve(count * ROWS_PER_EFFECT, bytes);
         }
-        let mut reader = Reader::new(effects);
-        let mut decoded = Vec::new();
-        while reader.remaining() > 0 {
-            decoded.push(decode_effect(&mut reader)?);
-            if decoded.len() == EFFECTS_AT_ONCE || reader.remaining() == 0 {
-                application.take_effects(&mut decoded)?;
-            }
-        }
-        if application.effects != header.1.effect_count {
-            return Err(Stop::Diverged(format!(
-                "it has {} effects and announces {}",
-                application.effects, header.1.effect_count
-            )));
-        }
-        let changed = std::mem::take(&mut application.changed);
+        let changed = application.read(effects)?;
         let changes = changed.changes()?;
-        for change in &changes {
-            application.element(change)?;
-        }
+        application.change(&changes)?;
+        application.close_sets()?;
         application.finish(kind, header)?;
         for observer in self.observers.load_full().iter() {
-            observer.committed(version, &changes);
+            observer.committed(header.1.version, &changes);
         }
         Ok(())
     }
@@ -286,7 +261,66 @@ const fn replaced(effect: &EffectRef<'_>) -> Option<ElementId> {
     }
 }
 
-impl Application<'_> {
+impl<'a> Application<'a> {
+    pub(super) fn new(
+        replica: &'a Replica,
+        machine: &'a mut Machine,
+        batch: WriteBatch,
+        header: &CommitHeader,
+    ) -> Self {
+        Self {
+            replica,
+            version: header.version,
+            batch,
+            catalog: replica.catalog.load_full(),
+            changed_catalog: None,
+            counts: BTreeMap::new(),
+            closings: Closings::default(),
+            touched: Touched::default(),
+            effects: 0,
+            changed: Changed::default(),
+            time: header.time,
+            told: Vec::new(),
+            machine,
+        }
+    }
+
+    /// Applies the effects on the catalog among some, and reads the records that the others replace.
+    pub(super) fn read(&mut self, effects: &[u8]) -> Result<Changed, Stop> {
+        let mut reader = Reader::new(effects);
+        let mut decoded = Vec::new();
+        while reader.remaining() > 0 {
+            decoded.push(decode_effect(&mut reader)?);
+            if decoded.len() == EFFECTS_AT_ONCE || reader.remaining() == 0 {
+                self.take_effects(&mut decoded)?;
+            }
+        }
+        Ok(std::mem::take(&mut self.changed))
+    }
+
+    /// Puts the rows of some changes into the batch, and gathers the rows of sets that end.
+    pub(super) fn change(&mut self, changes: &[Change<'_>]) -> Result<(), Stop> {
+        changes.iter().try_for_each(|change| self.element(change))?;
+        (self.replica).note_stated(self.version, &self.told, &mut self.batch);
+        self.told.clear();
+        Ok(())
+    }
+
+    /// The number of rows up to which no segment is sealed.
+    pub(super) fn segment_rows_min(&self) -> u32 {
+        let identity = self.machine.identity.as_ref();
+        identity.map_or(0, |identity| identity.segment_rows_min)
+    }
+
+    /// Moves the rows that end to the history rows of their sets.
+    fn close_sets(&mut self) -> Result<(), Stop> {
+        let (store, rows_min) = (self.replica.store.as_ref(), self.segment_rows_min());
+        let (segments, batch) = (&mut self.machine.segments, &mut self.batch);
+        self.closings.each_family(store, |family, rows| {
+            segments.close(store, family, rows, self.version, rows_min, batch)
+        })
+    }
+
     pub(super) fn count(&mut self, statistic: Statistic, change: i64) {
         *self.counts.entry(statistic).or_default() += change;
     }
@@ -397,15 +431,10 @@ impl Application<'_> {
             }
         }
         self.rule_rows(element, old, new)?;
+        self.touched.elements.insert(element);
         match element {
-            ElementId::Node(id) => {
-                self.touched.nodes.push(id);
-                self.node(id, old, new)
-            }
-            ElementId::Relationship(id) => {
-                self.touched.relationships.push(id);
-                self.relationship(id, old, new)
-            }
+            ElementId::Node(id) => self.node(id, old, new),
+            ElementId::Relationship(id) => self.relationship(id, old, new),
         }
     }
 
@@ -507,18 +536,13 @@ impl Application<'_> {
         Ok(())
     }
 
-    fn finish(mut self, kind: u8, header: (&[u8], &CommitHeader)) -> Result<(), Stop> {
-        let rows_min = self
-            .machine
-            .identity
-            .as_ref()
-            .map_or(0, |identity| identity.segment_rows_min);
-        let store = self.replica.store.as_ref();
-        let segments = &mut self.machine.segments;
-        self.closings
-            .close(store, segments, self.version, rows_min, &mut self.batch)?;
-        self.replica
-            .note_stated(self.version, &self.told, &mut self.batch);
+    pub(super) fn finish(self, kind: u8, header: (&[u8], &CommitHeader)) -> Result<(), Stop> {
+        if self.effects != header.1.effect_count {
+            return Err(Stop::Diverged(format!(
+                "it has {} effects and announces {}",
+                self.effects, header.1.effect_count
+            )));
+        }
         self.replica.finish_commit(
             self.machine,
             self.batch,

@@ -1,7 +1,7 @@
 //! Applying entries: a pure function of the rows and the entry.
 //!
 //! Everything a commit changes goes into one write batch together with the applied index, so a
-//! crash leaves a state from which replay goes on exactly. Nothing here looks at a clock, at
+//! crash leaves a state from which replay goes on exactly; only a [staged] commit takes several. Nothing here looks at a clock, at
 //! memory-only state or at options: what is kept in memory (counts, sizes of segments, the edge of
 //! the ledger, pages of records) is derived from rows and could be rebuilt at any time.
 //!
@@ -19,6 +19,7 @@ mod new_rows;
 mod redaction;
 mod rules;
 mod segments;
+mod staged;
 mod tiers;
 mod tiles;
 
@@ -53,11 +54,12 @@ use crate::store::retention::read_horizon;
 use crate::store::rows::entry::{LeafRow, commit_salt_key, leaf_key, log_index_key, statement_key};
 use crate::store::rows::meta::{
     APPLIED_KEY, AppliedRow, BLOCKS_GIVEN_KEY, CUSTODY_FORMAT, HORIZON_FORMAT, HORIZON_KEY,
-    IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STORE_FORMAT, Statistic, block_key,
-    blocks_given_value, incarnation_entry_key, integer_value, part_key, part_prefix, put_owner,
-    read_integer, statistic_prefix,
+    IDENTITY_KEY, INCARNATION_FORMAT, Identity, NEWEST_FORMAT, STAGING_FORMAT, STORE_FORMAT,
+    Statistic, block_key, blocks_given_value, incarnation_entry_key, integer_value, part_key,
+    part_prefix, put_owner, read_integer, statistic_prefix,
 };
 use crate::store::rows::prefix_end;
+use crate::store::rows::stage::piece_key;
 use crate::valid_time::asserted_times::StatedTimes;
 
 /// One change of a commit, as observers are told.
@@ -77,7 +79,7 @@ pub trait ApplyObserver: Send + Sync {
     /// A commit changed these elements. Called in version order, never concurrently.
     fn committed(&self, version: Version, changes: &[Change<'_>]);
 
-    /// A bulk batch created elements that are not listed one by one.
+    /// A bulk batch or a staged commit changed elements that are not listed one by one.
     fn ingested(&self, version: Version);
 
     /// The graph is not to be used any more.
@@ -102,6 +104,10 @@ pub(crate) struct Machine {
     pub outcomes: Outcomes,
     /// How many parts of a large transaction are stored.
     parts: u32,
+    /// Whether the store may have rows of staged transactions.
+    has_stages: bool,
+    /// The log index of a staged commit of which the store has some rows only.
+    pub unfinished: Option<u64>,
     /// Set when an entry could not be applied; nothing is applied after it.
     is_broken: bool,
 }
@@ -182,6 +188,8 @@ impl Machine {
             segments: Segments::default(),
             outcomes: Outcomes::default(),
             parts,
+            has_stages: staged::has_stages(store)?,
+            unfinished: staged::unfinished(store)?.map(|(index, _)| index),
             is_broken: false,
         };
         Ok((machine, counts))
@@ -266,6 +274,10 @@ impl Replica {
                 detail: "an earlier entry could not be applied".to_owned(),
             });
         }
+        if let Some(begun) = machine.unfinished.filter(|begun| *begun != index) {
+            let detail = format!("the staged commit of entry {begun} is not applied in full");
+            return Err(ApplyError::Diverged { index, detail });
+        }
         let result = Entry::decode(index, payload).and_then(|(id, entry)| {
             machine.applied.index = index;
             if let Some(id) = id {
@@ -301,7 +313,11 @@ impl Replica {
         self.stated.replace(&StatedTimes::load(store, &blocks)?);
         *self.blocks.write() = blocks;
         self.distinct.lock().clear();
-        self.begin_writing(loaded.applied.version);
+        self.load_format()?;
+        self.begin_writing(match loaded.unfinished {
+            Some(_) => loaded.applied.version.next(),
+            None => loaded.applied.version,
+        });
         self.horizon
             .store(read_horizon(store)?.0, Ordering::Release);
         self.cold.publish(Tiers::load(store)?);
@@ -407,6 +423,30 @@ impl Replica {
                     whole.as_deref().unwrap_or(effects),
                 )?;
             }
+            Entry::StagedPiece {
+                stage,
+                place,
+                bytes,
+            } => {
+                machine.drop_parts(&mut batch);
+                machine.has_stages = true;
+                batch.put(Family::Meta, &piece_key(stage, place), bytes);
+                machine.put_position(kind, &mut batch);
+                self.raise_format(STAGING_FORMAT, &mut batch);
+                self.store.write(batch)?;
+            }
+            Entry::StagedCommit(commit) => {
+                let decoded = begin_commit(machine, commit.header, commit.salt, &mut batch)?;
+                machine.drop_parts(&mut batch);
+                self.put_grants(&commit.grants, &mut batch);
+                self.apply_staged(machine, batch, (kind, payload), &decoded, &commit)?;
+            }
+            Entry::Unstage(stage) => {
+                machine.drop_parts(&mut batch);
+                staged::drop_stage(stage, &mut batch);
+                machine.put_position(kind, &mut batch);
+                self.store.write(batch)?;
+            }
             Entry::Ingest {
                 header,
                 grants,
@@ -435,6 +475,8 @@ impl Replica {
                 let decoded = begin_commit(machine, header, None, &mut batch)?;
                 let whole = self.join_parts(machine, machine.parts, record)?;
                 machine.drop_parts(&mut batch);
+                // They may have values that are to be removed.
+                machine.drop_stages(&mut batch);
                 let content = (&secret, whole.as_deref().unwrap_or(record));
                 self.apply_redaction(machine, batch, kind, (header, &decoded), content)?;
             }
@@ -443,6 +485,7 @@ impl Replica {
                 self.apply_openings(machine, batch, kind, &erased)?;
             }
             Entry::Lead => {
+                machine.drop_stages(&mut batch);
                 machine.drop_parts(&mut batch);
                 machine.put_position(kind, &mut batch);
                 self.store.write(batch)?;

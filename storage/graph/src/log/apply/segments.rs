@@ -26,7 +26,7 @@ use crate::store::history::{self, Cursor, History, segment_at};
 use crate::store::key_list::KeyList;
 use crate::store::kv::{Family, OrderedStore, WriteBatch};
 use crate::store::rows::closed::SetRange;
-use crate::store::rows::{Key, VERSION_BYTES, prefix_end};
+use crate::store::rows::{Key, VERSION_BYTES, from_value, prefix_end};
 
 /// A segment with more rows is not sealed.
 const SEALED_ROWS_MAX: u64 = 1 << 21;
@@ -65,6 +65,17 @@ impl EndingRow<'_> {
     fn prefix(&self) -> &[u8] {
         &self.key[..self.prefix_bytes]
     }
+
+    fn set(&self, family: Family) -> SetRange {
+        SetRange::new(family, Key::from(self.prefix()))
+    }
+
+    /// Moves it to a segment of its set.
+    fn close(&self, set: &SetRange, segment: Version, version: Version, batch: &mut WriteBatch) {
+        let closed = set.closed_key(segment, &self.key[self.prefix_bytes..], version);
+        batch.delete(set.family, self.key);
+        history::put(batch, &closed, self.from);
+    }
 }
 
 impl Segments {
@@ -82,10 +93,9 @@ impl Segments {
         if self.open.len() >= REMEMBERED_MAX {
             self.open.clear();
         }
-        let set_of = |row: &EndingRow<'_>| SetRange::new(family, Key::from(row.prefix()));
         let mut shared = None;
         for ending in rows.chunk_by(|one, next| one.prefix() == next.prefix()) {
-            let set = set_of(&ending[0]);
+            let set = ending[0].set(family);
             let open = match self.open.get_mut(&set) {
                 Some(open) => open,
                 None => {
@@ -95,7 +105,8 @@ impl Segments {
                         }
                         Some(cursor) => count(store, &set, cursor),
                         None => {
-                            let cursor = closed_rows(store, &set, &set_of(&rows[rows.len() - 1]))?;
+                            let cursor =
+                                closed_rows(store, &set, &rows[rows.len() - 1].set(family))?;
                             count(store, &set, shared.insert(cursor))
                         }
                     };
@@ -103,9 +114,7 @@ impl Segments {
                 }
             };
             for row in ending {
-                let closed = set.closed_key(open.start, &row.key[row.prefix_bytes..], version);
-                batch.delete(family, row.key);
-                history::put(batch, &closed, row.from);
+                row.close(&set, open.start, version, batch);
             }
             let before = doublings(open.rows, rows_min);
             open.rows += ending.len() as u64;
@@ -125,6 +134,72 @@ impl Segments {
     }
 }
 
+/// Closes the rows of a staged commit, chunk after chunk.
+///
+/// A segment cannot be sealed before the last chunk, so nothing is counted meanwhile. The sets that lose many rows to one chunk
+/// are *due*: at the end each is [sealed if it has become too large](seal_after_chunks).
+pub(super) struct ChunkCloser<'s> {
+    store: &'s dyn OrderedStore,
+    /// The closed rows from before the commit. A later cursor would have to pass those of all earlier chunks.
+    before: Cursor<'s>,
+    version: Version,
+    rows_min: u32,
+}
+
+impl<'s> ChunkCloser<'s> {
+    pub fn new(
+        store: &'s dyn OrderedStore,
+        version: Version,
+        rows_min: u32,
+    ) -> Result<Self, GraphError> {
+        Ok(Self {
+            store,
+            before: History::hot(store).all()?,
+            version,
+            rows_min,
+        })
+    }
+
+    /// Moves the rows of a family that a chunk ends, ascending, to the history rows of their sets. Returns the sets that are due.
+    pub fn close(
+        &mut self,
+        family: Family,
+        rows: &[EndingRow<'_>],
+        batch: &mut WriteBatch,
+    ) -> Result<Vec<SetRange>, GraphError> {
+        let mut due = Vec::new();
+        if let Some(first) = rows.first() {
+            self.before.seek(&first.set(family).closed_prefix());
+        }
+        for ending in rows.chunk_by(|one, next| one.prefix() == next.prefix()) {
+            let set = ending[0].set(family);
+            let start = match count_few(&set, &mut self.before)? {
+                Some(open) => open.start,
+                None => last_start(self.store, &set)?,
+            };
+            for row in ending {
+                row.close(&set, start, self.version, batch);
+            }
+            due.extend((ending.len() > self.rows_min as usize).then_some(set));
+        }
+        Ok(due)
+    }
+}
+
+/// Seals the open segment of a set if a staged commit, whose rows are all written, has made it too large.
+pub(super) fn seal_after_chunks(
+    store: &dyn OrderedStore,
+    set: &SetRange,
+    version: Version,
+    batch: &mut WriteBatch,
+) -> Result<(), GraphError> {
+    let mut open = count_last(store, set, SEALED_ROWS_MAX)?;
+    match (1..=SEALED_ROWS_MAX).contains(&open.rows) {
+        true => open.seal_if_larger(store, set, &[], version, batch),
+        false => Ok(()),
+    }
+}
+
 impl Open {
     /// Seals the segment if it has more rows than a commit leaves of its set.
     fn seal_if_larger(
@@ -136,9 +211,13 @@ impl Open {
         batch: &mut WriteBatch,
     ) -> Result<(), GraphError> {
         let (mut rests, mut values) = (KeyList::default(), KeyList::default());
+        let own = from_value(version);
         visit_alive(store, set, ending, &mut |rest, from| {
-            rests.push(rest);
-            values.push(from);
+            // The store has the new rows of a staged commit already, and they do not belong to the sealed segment.
+            if *from != *own {
+                rests.push(rest);
+                values.push(from);
+            }
             (rests.len() as u64) < self.rows
         })?;
         self.alive_min = rests.len() as u64;
@@ -205,6 +284,11 @@ fn count(
     set: &SetRange,
     cursor: &mut Cursor<'_>,
 ) -> Result<Open, GraphError> {
+    count_few(set, cursor)?.map_or_else(|| count_last(store, set, SEALED_ROWS_MAX), Ok)
+}
+
+/// The same in one walk; `None` if the set has too many closed rows for that.
+fn count_few(set: &SetRange, cursor: &mut Cursor<'_>) -> Result<Option<Open>, GraphError> {
     let first = set.closed_prefix();
     let mut open = Open::default();
     cursor.skip_to(&first);
@@ -218,21 +302,24 @@ fn count(
         open.rows += u64::from(cursor.key().len() > first.len() + VERSION_BYTES);
         walked += 1;
         if walked > WALKED_MAX {
-            return count_last(store, set, SEALED_ROWS_MAX);
+            return Ok(None);
         }
         cursor.next();
     }
     cursor.status()?;
-    Ok(open)
+    Ok(Some(open))
+}
+
+/// The start of the open segment of a set.
+fn last_start(store: &dyn OrderedStore, set: &SetRange) -> Result<Version, GraphError> {
+    let start = History::hot(store).segment_before(set, Version::MAX)?;
+    Ok(start.unwrap_or_default())
 }
 
 /// Does what [`count`] does by going to the last segment first. Beyond `most` rows it stops: all larger
 /// segments are treated alike.
 fn count_last(store: &dyn OrderedStore, set: &SetRange, most: u64) -> Result<Open, GraphError> {
-    let history = History::hot(store);
-    let start = history
-        .segment_before(set, Version::MAX)?
-        .unwrap_or_default();
+    let (history, start) = (History::hot(store), last_start(store, set)?);
     let prefix = set.segment_prefix(start);
     let mut cursor = history.segment(set, start, &[], None)?;
     let mut rows = 0;

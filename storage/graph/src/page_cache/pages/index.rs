@@ -398,10 +398,10 @@ mod tests {
         assert_eq!(find(&page, b"b", 4), [5]);
         assert_eq!(find(&page, b"b", 5), [4, 5]);
         assert_eq!(find(&page, b"b", 6), [3, 4, 5]);
-        assert_eq!(find(&page, b"new", 4), []);
+        assert!(find(&page, b"new", 4).is_empty());
         assert_eq!(find(&page, b"new", 5), [8]);
         assert_eq!(find(&page, b"longer", 1), [7]);
-        assert_eq!(find(&page, b"", 1), []);
+        assert!(find(&page, b"", 1).is_empty());
     }
 
     #[test]
@@ -443,7 +443,7 @@ mod tests {
             rows.push(b"k", NodeId(node), Life { from, to });
         }
         let page = rows.finish(true, Arc::default()).unwrap();
-        assert_eq!(find(&page, b"k", 0), []);
+        assert!(find(&page, b"k", 0).is_empty());
         assert_eq!(find(&page, b"k", 3), [1]);
         assert_eq!(find(&page, b"k", 5), [2]);
     }

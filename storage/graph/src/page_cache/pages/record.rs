@@ -312,9 +312,9 @@ mod tests {
         page.delta.append(5, 10, Some(b"five"[..].into()));
         page.delta.append(7, 11, None);
         assert_eq!(scan(&page, 2, 10), [2, 5, 7]);
-        assert_eq!(scan(&page, 6, 11), []);
+        assert!(scan(&page, 6, 11).is_empty());
         let gone = Records::default().finish(None, Arc::default());
-        assert_eq!(scan(&gone, 0, 9), []);
+        assert!(scan(&gone, 0, 9).is_empty());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use roaring::RoaringTreemap;
 
 use super::history::{Checked, Cursor, History, ensure};
 use super::sums::Kind;
-use crate::ids::{ElementId, SystemTime, Version};
+use crate::ids::{SystemTime, Version};
 use crate::log::commit::CommitHeader;
 use crate::log::entry::{Entry, FORMAT, REDACTION};
 use crate::log::incarnation::IncarnationEntry;
@@ -225,13 +225,7 @@ impl History<'_> {
                     sums.add(Kind::Catalog, (change, rule.0, version), 1);
                 }
                 if version > history.horizon {
-                    let nodes = touched.nodes.into_iter().map(ElementId::Node);
-                    for element in nodes.chain(
-                        touched
-                            .relationships
-                            .into_iter()
-                            .map(ElementId::Relationship),
-                    ) {
+                    for element in touched.elements {
                         sums.add(Kind::Records, (element, version), 1);
                     }
                 }

@@ -19,7 +19,6 @@ use crate::error::GraphError;
 use crate::ids::{ElementId, Version};
 use crate::log::commit::CommitHeader;
 use crate::log::effect::Effect;
-use crate::log::effect::root::LEAVES_TOGETHER;
 use crate::log::replica::Replica;
 use crate::log::{entry, incarnation};
 use crate::schema::index::RuleDefinition;
@@ -32,9 +31,17 @@ use crate::store::rows::entry::{
 use crate::store::rows::meta::incarnation_entry_key;
 use crate::store::rows::prefix_end;
 
+/// So many effects of a commit are in memory at a time. It is a power of two, so that each run is a subtree of the commit's tree.
+pub(crate) const RUN_EFFECTS: usize = 4_096;
+
 impl Replica {
-    /// The effects of a commit, rebuilt from the rows; empty for version 0.
-    pub fn effects(&self, version: Version) -> Result<Vec<Effect>, GraphError> {
+    /// Visits the effects of a commit, rebuilt from the rows, in runs of [`RUN_EFFECTS`]. The last run may be shorter, and
+    /// version 0 has none.
+    pub fn each_effect_run(
+        &self,
+        version: Version,
+        mut visit: impl FnMut(&[Effect]) -> Result<(), GraphError>,
+    ) -> Result<(), GraphError> {
         self.check_readable(version)?;
         // What a commit replaced is kept for those behind the horizon.
         if version <= self.horizon() && version > Version(0) {
@@ -42,7 +49,7 @@ impl Replica {
             return Err(GraphError::BeforeHorizon { version, horizon });
         }
         let Some(row) = self.entry(&commit_key(version))? else {
-            return Ok(Vec::new());
+            return Ok(());
         };
         let row = CommitRow::decode(&row)?;
         let touched = Touched::decode(&mut Reader::new(row.touched))?;
@@ -65,15 +72,30 @@ impl Replica {
                 None => return Err(lost(version, format!("index {id}"))),
             });
         }
-        let nodes = touched.nodes.into_iter().map(ElementId::Node);
-        let relationships = touched
-            .relationships
-            .into_iter()
-            .map(ElementId::Relationship);
-        let elements: Vec<_> = nodes.chain(relationships).collect();
+        let mut elements = touched.elements.into_iter();
+        loop {
+            let some = elements
+                .by_ref()
+                .take(RUN_EFFECTS - effects.len() % RUN_EFFECTS);
+            self.add_effects_on(&Vec::from_iter(some), version, &mut effects)?;
+            if effects.is_empty() {
+                return Ok(());
+            }
+            effects.chunks(RUN_EFFECTS).try_for_each(&mut visit)?;
+            effects.clear();
+        }
+    }
+
+    /// Appends the effects of a commit on some of the elements that it touched.
+    fn add_effects_on(
+        &self,
+        elements: &[ElementId],
+        version: Version,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), GraphError> {
         let stored = self.stored(version);
         let read = |record: &RecordRef<'_>| Ok((record.from(), record.state()?));
-        stored.each_written(&elements, read, |element, previous, now| {
+        stored.each_written(elements, read, |element, previous, now| {
             let state = match now {
                 Some((from, state)) if from == version => Some(state),
                 Some(_) => return Err(lost(version, format!("{element:?}"))),
@@ -88,8 +110,7 @@ impl Replica {
             };
             effects.push(Effect::on(element, previous, state, provenance));
             Ok(())
-        })?;
-        Ok(effects)
+        })
     }
 
     /// Checks a commit: rebuilds its effects from the rows and compares their root with the header,
@@ -100,8 +121,12 @@ impl Replica {
         };
         let row = CommitRow::decode(&bytes)?;
         let header = CommitHeader::decode(row.header)?;
-        let effects = self.effects(version)?;
-        let (count, root) = (effects.len() as u64, self.root_of(version, &effects)?);
+        let (salts, mut tree) = (self.salts(version)?, Builder::new());
+        self.each_effect_run(version, |run| {
+            tree.push_hashes(salts.leaf_hashes(run)?);
+            Ok(())
+        })?;
+        let (count, root) = (tree.size(), tree.root());
         let what = || format!("commit {version}");
         if (count, root) != (header.effect_count, header.effects_root) {
             return Err(GraphError::corrupt(
@@ -113,16 +138,6 @@ impl Replica {
             ));
         }
         self.verify_leaf(row.leaf, row.header, what)
-    }
-
-    /// The root that the commit of a version had over its effects, given these as they are stored.
-    pub(crate) fn root_of(&self, version: Version, effects: &[Effect]) -> Result<Hash, GraphError> {
-        let (salts, mut hashes, mut tree) = (self.salts(version)?, Vec::new(), Builder::new());
-        for effects in effects.chunks(LEAVES_TOGETHER) {
-            hashes.extend(salts.leaves(effects)?.1);
-        }
-        tree.push_hashes(hashes);
-        Ok(tree.root())
     }
 
     /// Checks that the stored redactions are exactly those that the ledger names.

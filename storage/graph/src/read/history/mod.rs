@@ -88,10 +88,7 @@ impl RawRead {
             match is_counted {
                 true => |row| {
                     let touched = Touched::decode(&mut Reader::new(row.touched))?;
-                    Ok((
-                        CommitHeader::decode(row.header)?,
-                        [touched.nodes.len(), touched.relationships.len()],
-                    ))
+                    Ok((CommitHeader::decode(row.header)?, touched.elements.counts()))
                 },
                 false => |row| Ok((CommitHeader::decode(row.header)?, [0; 2])),
             },

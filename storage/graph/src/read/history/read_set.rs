@@ -134,9 +134,7 @@ impl RawRead {
             if !(touched.tokens.is_empty() && touched.schema.is_empty()) {
                 return Ok(None);
             }
-            elements.extend(touched.nodes.into_iter().map(ElementId::Node));
-            let relationships = touched.relationships.into_iter();
-            elements.extend(relationships.map(ElementId::Relationship));
+            elements.extend(touched.elements);
         }
         Ok(Some(elements))
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::ids::{ElementId, NodeId, SystemTime, Version};
+use crate::ids::{ElementId, SystemTime, Version};
 use crate::read::RawRead;
 use crate::transaction::overlay::ElementWrites;
 
@@ -10,7 +10,7 @@ use crate::transaction::overlay::ElementWrites;
 pub struct ElementWatch {
     read: RawRead,
     /// Those that the view has not seen.
-    writes: Arc<ElementWrites>,
+    writes: Arc<parking_lot::Mutex<ElementWrites>>,
 }
 
 /// The same for nodes alone.
@@ -49,7 +49,8 @@ impl RawRead {
 
 impl ElementWatch {
     /// Goes on to a view, and gives the elements that may look otherwise there than in the last one, ascending. `None` if
-    /// that may be any: the view is of another version, instant or transaction, or it sees less.
+    /// that may be any: the view is of another version, instant or transaction, it sees less, or the
+    /// writes between the two have been staged.
     pub(crate) fn advance_to(&mut self, read: &RawRead) -> Option<Vec<ElementId>> {
         let state = |read: &RawRead| {
             (
@@ -70,11 +71,6 @@ impl ElementWatch {
             .own
             .as_ref()
             .map_or(0, |own| own.with(|_, below| below));
-        let mut writes = self.writes.lock();
-        let seen = writes.extract_if(..(below, ElementId::Node(NodeId(0))), |_| true);
-        let mut elements = Vec::from_iter(seen.map(|(_, element)| element));
-        elements.sort_unstable();
-        elements.dedup();
-        Some(elements)
+        self.writes.lock().take_below(below)
     }
 }

@@ -179,10 +179,10 @@ impl RawRead {
         if let Some(own) = self.written() {
             own.with(|overlay, _| {
                 let rows = overlay
-                    .values()
+                    .values
                     .range(set.prefix.clone()..prefix_end(&set.prefix));
                 for row in rows {
-                    ids.extend(read_trailing_node(row).ok().map(|id| id.0));
+                    ids.extend(read_trailing_node(&row).ok().map(|id| id.0));
                 }
             });
         }

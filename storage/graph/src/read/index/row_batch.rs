@@ -123,7 +123,7 @@ impl RawRead {
             let has_own = self.written().is_some_and(|own| {
                 let rows =
                     set.current_key(lower)..set.current_key(last.as_deref().unwrap_or(upper));
-                own.with(|overlay, _| overlay.values().range(rows).next().is_some())
+                own.with(|overlay, _| overlay.values.range(rows).next().is_some())
             });
             // An element has rows for its values of all times.
             let is_timed = |id: &T| self.is_timed_at(space, id_of(*id));
@@ -220,12 +220,12 @@ impl RawRead {
                 _ => false,
             };
             let rows = overlay
-                .values()
-                .range(set.current_key(lower)..set.current_key(upper))
-                .map(|row| &row[set.prefix.len()..]);
-            rows.filter(|row| scan.accepts(row) && is_had(row))
+                .values
+                .range(set.current_key(lower)..set.current_key(upper));
+            let rest = set.prefix.len();
+            rows.filter(|row| scan.accepts(&row[rest..]) && is_had(&row[rest..]))
                 .take(scan.limit)
-                .map(Key::from)
+                .map(|row| Key::from(&row[rest..]))
                 .collect()
         })
     }

@@ -197,28 +197,25 @@ impl RawRead {
                     })
             },
         )?;
-        let mut extra = Batch::new(limit);
+        let (mut extra, last) = (Batch::new(limit), base.last_if_cut().map(|id| id.0));
         if let Some(own) = self.written() {
             own.with(|overlay, below| {
-                for (_, id) in overlay
-                    .labels
-                    .range((label, first)..=(label, NodeId(u64::MAX)))
-                {
-                    let has_label = match overlay.see((*id).into(), below) {
+                let labelled = overlay.labelled(label, first);
+                for id in labelled.take_while(|id| last.is_none_or(|last| id.0 <= last)) {
+                    let has_label = match overlay.see(id.into(), below) {
                         Seen::Own(state) => self
                             .own_state(own, state)
                             .flatten()
                             .is_some_and(|state| among.has(&state)),
                         Seen::AsStored => false,
                     };
-                    if has_label && !extra.push(*id) {
+                    if has_label && !extra.push(id) {
                         break;
                     }
                 }
             });
         }
         let mut backdated = Batch::new(limit);
-        let last = base.last_if_cut().map(|id| id.0);
         self.each_backdated(among, (first.0, last), |id, _| {
             Ok(backdated.push(NodeId(id)))
         })?;

@@ -76,11 +76,14 @@ impl Touches {
             let versions = run[0]..run[run.len() - 1].next();
             for commit in CommitScan::new(Arc::clone(replica), versions, false, record_of) {
                 let commit = commit?;
-                for elements in commit.touched.chunk_by(follows) {
-                    let (space, id) = place(elements[0]);
+                let mut touched = commit.touched.iter().peekable();
+                while let Some(first) = touched.next() {
+                    let following = |last: &ElementId| touched.next_if(|next| follows(last, next));
+                    let count = std::iter::successors(Some(first), following).count();
+                    let (space, id) = place(first);
                     let start = local_of(id) as u16;
                     let block = more[space as usize].entry(id / BLOCK_IDS).or_default();
-                    block.push((start..start + elements.len() as u16, commit.header.time));
+                    block.push((start..start + count as u16, commit.header.time));
                 }
             }
         }

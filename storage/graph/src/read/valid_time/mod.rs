@@ -295,9 +295,8 @@ impl RawRead {
     pub(super) fn each_written(&self, space: Space, visit: &mut dyn FnMut(Apart)) {
         if let Some(own) = self.written_in(space) {
             own.with(|overlay, below| {
-                for (element, of) in overlay.elements() {
-                    if place(element).0 == space
-                        && let Seen::Own(state) = overlay.see(element, below)
+                for (element, of) in overlay.elements_in(space) {
+                    if let Seen::Own(state) = of.seen(below)
                         && let Some(seen) = self.own_state(own, state)
                     {
                         let stored = of.base.as_ref().map(|(_, state)| Arc::clone(state));

@@ -279,7 +279,7 @@ mod tests {
             end.send(outcome).unwrap();
             assert_eq!(behind.write(batch), outcome);
         }
-        assert_eq!(pending(&behind), []);
+        assert!(pending(&behind).is_empty());
         assert_eq!(Vec::from_iter(begun.try_iter()), [255, 2, 301]);
     }
 

@@ -20,7 +20,9 @@
 
 use super::meta::TokenKind;
 use super::{Key, element_key, read_bytes, read_u64, version_bytes};
-use crate::ids::{ElementId, IndexId, NodeId, RelationshipId, SystemTime, Version};
+use crate::ElementSet;
+use crate::ids::{ElementId, IndexId, SystemTime, Version};
+use crate::store::blocks::Space;
 use crate::store::encoding::DecodeError;
 use crate::store::encoding::varint::{Reader, put_u64};
 
@@ -180,10 +182,8 @@ pub struct Touched {
     pub tokens: Vec<(TokenKind, u32)>,
     /// Indexes created (`false`) or dropped (`true`).
     pub schema: Vec<(IndexId, bool)>,
-    /// Nodes, ascending.
-    pub nodes: Vec<NodeId>,
-    /// Relationships, ascending.
-    pub relationships: Vec<RelationshipId>,
+    /// The elements that it created, changed or deleted.
+    pub elements: ElementSet,
 }
 
 impl Touched {
@@ -199,10 +199,11 @@ impl Touched {
             put_u64(u64::from(id.0), out);
             out.push(u8::from(*dropped));
         }
-        put_ids(self.nodes.iter().map(|id| id.0), self.nodes.len(), out);
+        let [nodes, relationships] = self.elements.counts();
+        put_ids(self.elements.nodes().map(|id| id.0), nodes, out);
         put_ids(
-            self.relationships.iter().map(|id| id.0),
-            self.relationships.len(),
+            self.elements.relationships().map(|id| id.0),
+            relationships,
             out,
         );
     }
@@ -210,8 +211,16 @@ impl Touched {
     /// Reads the bytes.
     pub fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let mut touched = Self::decode_without_ids(reader)?;
-        read_ids(reader, |id| touched.nodes.push(NodeId(id)))?;
-        read_ids(reader, |id| touched.relationships.push(RelationshipId(id)))?;
+        for space in Space::ALL {
+            let mut id = 0;
+            for _ in 0..reader.count(1, "touched ids")? {
+                let (what, offset) = ("touched id", reader.offset());
+                id = read_id_after(id, reader)?;
+                if !touched.elements.insert(space.element(id)) {
+                    return Err(DecodeError::Invalid { what, offset });
+                }
+            }
+        }
         Ok(touched)
     }
 
@@ -238,15 +247,6 @@ fn put_ids(ids: impl Iterator<Item = u64>, count: usize, out: &mut Vec<u8>) {
         put_u64(id - before, out);
         before = id;
     }
-}
-
-fn read_ids(reader: &mut Reader<'_>, mut push: impl FnMut(u64)) -> Result<(), DecodeError> {
-    let mut before = 0_u64;
-    for _ in 0..reader.count(1, "touched ids")? {
-        before = read_id_after(before, reader)?;
-        push(before);
-    }
-    Ok(())
 }
 
 /// Reads a touched id, which is written as its distance from the one before.
@@ -306,6 +306,7 @@ impl<'a> CommitRow<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ids::{NodeId, RelationshipId};
 
     #[test]
     fn rows_keep_their_bytes() {
@@ -323,8 +324,11 @@ mod tests {
         let touched = Touched {
             tokens: vec![(TokenKind::Label, 1)],
             schema: vec![(IndexId(2), true)],
-            nodes: vec![NodeId(5), NodeId(7)],
-            relationships: vec![RelationshipId(300)],
+            elements: ElementSet::from_iter([
+                NodeId(5).into(),
+                NodeId(7).into(),
+                RelationshipId(300).into(),
+            ]),
         };
         let mut bytes = Vec::new();
         touched.encode(&mut bytes);

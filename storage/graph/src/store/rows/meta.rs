@@ -34,6 +34,7 @@
 //! 29                                 → the number of removals that this member has scrubbed
 //! 30 ‖ sha256(32)                    → how many bytes have arrived of a cold file that the members are to keep
 //! 31 ‖ sha256(32)                    → nothing: the pieces of that file are to be removed
+//! 32 to 34                           → staged transactions        see [`super::stage`]
 //! ```
 
 use std::sync::Arc;
@@ -83,6 +84,9 @@ pub const REDACTION_FORMAT: u32 = 11;
 
 /// The format of a graph that has encrypted cold files, or keeps cold files on the members.
 pub const COLD_KEY_FORMAT: u32 = 11;
+
+/// The format of a graph that has had a staged transaction.
+pub const STAGING_FORMAT: u32 = 11;
 
 /// The newest store format that this program reads.
 pub const NEWEST_FORMAT: u32 = REDACTION_FORMAT;

@@ -17,6 +17,7 @@
 pub mod closed;
 pub mod entry;
 pub mod meta;
+pub(crate) mod stage;
 
 use smallvec::SmallVec;
 

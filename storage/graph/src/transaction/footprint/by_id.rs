@@ -5,9 +5,12 @@
 
 use foldhash::HashMap;
 
-use super::{RANGES_MAX, fact};
-use crate::ids::{Direction, LabelId, NodeId, RelationshipId, TypeId};
-use crate::store::rows::{Key, adjacency_prefix, adjacency_type_prefix, label_key, prefix_end};
+use super::{ADJACENCY, ELEMENT, INDEX, NODE_EXISTS, RANGES_MAX, RELATIONSHIP_EXISTS, fact};
+use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::store::rows::{
+    AdjacencyKey, Key, adjacency_prefix, adjacency_type_prefix, label_key, label_prefix,
+    prefix_end, read_element_key,
+};
 
 /// A kind of fact of which each id has one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -15,12 +18,45 @@ pub(crate) enum IdFact {
     NodeRecord,
     RelationshipRecord,
     NodeExists,
+    RelationshipExists(TypeId),
     HasLabel(LabelId),
     /// The relationships of a node: of one type, or all.
     Adjacency(Direction, Option<TypeId>),
 }
 
 impl IdFact {
+    /// The fact and the id that a key belongs to, if there are such.
+    pub fn of(key: &[u8]) -> Option<(Self, u64)> {
+        let id = |bytes: &[u8]| bytes.try_into().ok().map(u64::from_be_bytes);
+        let token = |bytes: &[u8]| bytes.first_chunk().copied().map(u32::from_be_bytes);
+        Some(match key {
+            [ELEMENT, rest @ ..] => match read_element_key(rest).ok()? {
+                ElementId::Node(id) => (Self::NodeRecord, id.0),
+                ElementId::Relationship(id) => (Self::RelationshipRecord, id.0),
+            },
+            [NODE_EXISTS, rest @ ..] => (Self::NodeExists, id(rest)?),
+            [RELATIONSHIP_EXISTS, rest @ ..] => (
+                Self::RelationshipExists(TypeId(token(rest)?)),
+                id(&rest[4..])?,
+            ),
+            [ADJACENCY, rest @ ..] => {
+                let row = AdjacencyKey::read(rest).ok()?;
+                (
+                    Self::Adjacency(row.direction, Some(row.type_id)),
+                    row.node.0,
+                )
+            }
+            [INDEX, rest @ ..] => {
+                let label = LabelId(token(rest.get(1..)?)?);
+                (
+                    Self::HasLabel(label),
+                    id(rest.strip_prefix(&label_prefix(label)[..])?)?,
+                )
+            }
+            _ => return None,
+        })
+    }
+
     /// The key of the fact of an id, or the start of its keys.
     fn key(self, id: u64) -> Key {
         let node = NodeId(id);
@@ -28,6 +64,7 @@ impl IdFact {
             Self::NodeRecord => fact::element(node.into()),
             Self::RelationshipRecord => fact::element(RelationshipId(id).into()),
             Self::NodeExists => fact::node(node),
+            Self::RelationshipExists(of) => fact::relationship(of, RelationshipId(id)),
             Self::HasLabel(label) => fact::index(&label_key(label, node)),
             Self::Adjacency(direction, None) => fact::adjacency(&adjacency_prefix(node, direction)),
             Self::Adjacency(direction, Some(of)) => {

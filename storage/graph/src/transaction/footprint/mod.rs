@@ -10,7 +10,7 @@ mod by_id;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 pub(crate) use self::by_id::IdFact;
-use crate::ids::{ElementId, LabelId, NodeId, RelationshipId, TypeId};
+use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId};
 use crate::store::key_list::{KeyList, order, partition};
 use crate::store::rows::meta::TokenKind;
 use crate::store::rows::{
@@ -216,6 +216,49 @@ impl Footprint {
         self.note(key, key, &[0]);
     }
 
+    /// Notes keys that were written. Those of elements, labels and adjacency take a bit each.
+    pub fn add_keys(&mut self, keys: &KeyList) {
+        for key in (0..keys.len()).map(|at| keys.get(at)) {
+            match IdFact::of(key) {
+                Some((fact, id)) => self.word(fact, id / 64, 1 << (id % 64)),
+                None => self.point(key),
+            }
+        }
+    }
+
+    /// Notes the record of an element.
+    pub fn record(&mut self, element: ElementId) {
+        let (fact, id) = match element {
+            ElementId::Node(id) => (IdFact::NodeRecord, id.0),
+            ElementId::Relationship(id) => (IdFact::RelationshipRecord, id.0),
+        };
+        self.word(fact, id / 64, 1 << (id % 64));
+    }
+
+    /// Notes all relationships of a node.
+    pub fn adjacency(&mut self, node: NodeId) {
+        for direction in Direction::ALL {
+            self.ids(IdFact::Adjacency(direction, None), [node.0]);
+        }
+    }
+
+    /// A fact that another has too, in words. Both must be coalesced.
+    pub fn conflict(&self, other: &Self) -> Option<String> {
+        self.one_in(other).map(describe)
+    }
+
+    fn one_in<'f>(&'f self, other: &'f Self) -> Option<&'f [u8]> {
+        if self.len() > other.len() {
+            return other.one_in(self);
+        }
+        (0..self.len()).find_map(|at| {
+            let (lower, upper) = self.get(at);
+            let first = partition(other.len(), |at| other.get(at).1 <= lower);
+            let start = (first < other.len()).then(|| other.get(first).0)?;
+            (start < upper).then(|| start.max(lower))
+        })
+    }
+
     pub fn range(&mut self, lower: &[u8], upper: &[u8]) {
         self.note(lower, upper, &[]);
     }
@@ -270,7 +313,7 @@ impl Footprint {
     }
 
     /// Sorts the ranges, joins those that overlap, and if there are still too many joins
-    /// neighbours of one kind.
+    /// the closest neighbours of each kind.
     pub fn coalesce(&mut self) {
         self.coalesce_to(RANGES_MAX);
     }
@@ -299,13 +342,14 @@ impl Footprint {
         });
         while ranges.len() > ranges_max {
             let before = ranges.len();
-            let mut is_second = false;
+            let kinds = ranges.chunk_by(|one, next| one.0.first() == next.0.first());
+            let mut joins = Vec::from_iter(kinds.flat_map(closest)).into_iter().skip(1);
             ranges.dedup_by(|next, before| {
-                is_second = !is_second && next.0.first() == before.0.first();
-                if is_second {
+                let joins = joins.next().unwrap_or_default();
+                if joins {
                     before.1 = next.1;
                 }
-                is_second
+                joins
             });
             if ranges.len() == before {
                 break;
@@ -319,6 +363,23 @@ impl Footprint {
             ..Self::default()
         }
     }
+}
+
+/// For each of some ranges, whether the gap before it is in the narrower half. Blocks of other elements lie in the wide gaps.
+fn closest(ranges: &[(&[u8], &[u8])]) -> Vec<bool> {
+    let number = |key: &[u8]| {
+        let (mut bytes, length) = ([0; 16], key.len().min(16));
+        bytes[..length].copy_from_slice(&key[..length]);
+        u128::from_be_bytes(bytes)
+    };
+    let width = |at: usize| number(ranges[at].0).saturating_sub(number(ranges[at - 1].1));
+    let mut gaps = Vec::from_iter((1..ranges.len()).map(|at| (width(at), at)));
+    let (half, mut joins) = (ranges.len() / 2, vec![false; ranges.len()]);
+    if half > 0 {
+        gaps.select_nth_unstable(half - 1);
+    }
+    gaps[..half].iter().for_each(|(_, at)| joins[*at] = true);
+    joins
 }
 
 /// The footprint of a transaction that commits. Many are certified against nobody, so it is coalesced when it is asked for.
@@ -355,6 +416,8 @@ pub(crate) struct WriteKeys {
     keys: LazyLock<KeyList, Box<dyn FnOnce() -> KeyList + Send>>,
     /// Their numbers in their order.
     order: OnceLock<Box<[usize]>>,
+    /// Ranges that have further keys, which were too many to be listed. It is coalesced.
+    unlisted: Option<Footprint>,
     size: usize,
 }
 
@@ -378,7 +441,29 @@ impl WriteKeys {
                 keys
             })),
             order: OnceLock::new(),
+            unlisted: None,
         }
+    }
+
+    /// These and the keys in some ranges.
+    pub fn with_unlisted(mut self, mut ranges: Footprint) -> Self {
+        ranges.coalesce();
+        self.size += ranges.size();
+        self.unlisted = Some(ranges);
+        self
+    }
+
+    /// Whether [`iter`](Self::iter) gives all of them.
+    pub const fn are_listed(&self) -> bool {
+        self.unlisted.is_none()
+    }
+
+    /// Notes all of them in a footprint.
+    pub fn add_to(&self, footprint: &mut Footprint) {
+        footprint.add_keys(&self.keys);
+        self.unlisted
+            .iter()
+            .for_each(|ranges| footprint.add(ranges));
     }
 
     /// About how many bytes so many keys take.
@@ -391,7 +476,7 @@ impl WriteKeys {
         self.size
     }
 
-    /// All of them, in no particular order.
+    /// Those that are listed, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         (0..self.keys.len()).map(|at| self.keys.get(at))
     }
@@ -406,7 +491,12 @@ impl WriteKeys {
         self.one_in(footprint).is_some()
     }
 
-    fn one_in(&self, footprint: &Footprint) -> Option<&[u8]> {
+    fn one_in<'k>(&'k self, footprint: &'k Footprint) -> Option<&'k [u8]> {
+        let unlisted = || self.unlisted.as_ref()?.one_in(footprint);
+        self.listed_in(footprint).or_else(unlisted)
+    }
+
+    fn listed_in(&self, footprint: &Footprint) -> Option<&[u8]> {
         let (keys, ranges) = (&self.keys, footprint.len());
         if ranges > keys.len() {
             return self.iter().find(|key| {

@@ -5,10 +5,8 @@
 
 use parking_lot::{RwLock, RwLockReadGuard, RwLockUpgradableReadGuard, RwLockWriteGuard};
 
-use super::{
-    ADJACENCY_MEMORY, EFFECT_BYTES, ELEMENT_MEMORY, Overlay, STATE_MEMORY, memory_of_state,
-    size_of_state,
-};
+use super::written::{ELEMENT_MEMORY, STATE_MEMORY, memory_of_state};
+use super::{ADJACENCY_MEMORY, Overlay};
 use crate::ids::ElementId;
 use crate::store::encoding::record::ElementState;
 use crate::transaction::{Changed, Sequence};
@@ -19,8 +17,7 @@ pub(super) struct Deferred {
     relationships: Vec<(ElementId, Sequence, ElementState)>,
     /// So many of the first were there at the last check.
     checked: usize,
-    /// Their share of the overlay's: what they take once they are put in.
-    bytes: usize,
+    /// Their share of the overlay's memory: what they take once they are put in.
     memory: usize,
 }
 
@@ -34,11 +31,8 @@ impl Overlay {
     /// Gives a new relationship its state. No rule may be about it.
     #[inline]
     pub fn defer(&mut self, element: ElementId, sequence: Sequence, state: ElementState) {
-        let bytes = EFFECT_BYTES + size_of_state(&state);
         let memory = ELEMENT_MEMORY + STATE_MEMORY + ADJACENCY_MEMORY + memory_of_state(&state);
-        self.bytes += bytes;
         self.memory += memory;
-        self.deferred.bytes += bytes;
         self.deferred.memory += memory;
         self.deferred.relationships.push((element, sequence, state));
         if !self.watches.is_empty() {
@@ -58,7 +52,6 @@ impl Overlay {
 
     fn put_deferred(&mut self) {
         let deferred = std::mem::take(&mut self.deferred);
-        self.bytes -= deferred.bytes;
         self.memory -= deferred.memory;
         self.reserve(deferred.relationships.len());
         for (element, sequence, state) in deferred.relationships {
@@ -139,7 +132,7 @@ mod tests {
         (
             Vec::from_iter(states),
             rows,
-            overlay.unchecked(true),
+            Vec::from_iter(overlay.unchecked(true, false)),
             overlay.marked,
         )
     }
@@ -174,7 +167,7 @@ mod tests {
                     }
                 }
                 let overlay = lock.read_as_is();
-                prop_assert_eq!((overlay.bytes, overlay.memory), (plain.bytes, plain.memory));
+                prop_assert_eq!(overlay.memory, plain.memory);
                 if let Some([told, expected]) = &watches {
                     prop_assert_eq!(&*told.lock(), &*expected.lock());
                 }

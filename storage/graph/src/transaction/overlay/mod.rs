@@ -5,28 +5,41 @@
 //! (which nodes *may* have got a label, a value, a relationship) is kept as sets of candidates that
 //! only grow: whether a candidate counts is decided by its element's state at the sequence, so there
 //! is one truth and rolling back a statement is popping states.
+//!
+//! An overlay that outgrows its memory is [staged] on disk. Its readers do not notice.
 
 mod deferred;
+mod keys;
+mod runs;
+mod staged;
+mod watch;
+mod written;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
+use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock, Weak};
 
 use indexmap::IndexMap;
 use parking_lot::Mutex;
-use smallvec::SmallVec;
 
 use self::deferred::Deferred;
 pub(crate) use self::deferred::OverlayLock;
+pub(crate) use self::keys::KeySet;
+use self::keys::merged;
+use self::staged::{Adjacency, Fate, Staged};
+pub(crate) use self::watch::ElementWrites;
+use self::written::OwnState;
+pub(crate) use self::written::{Written, size_of_state};
 use super::{Changed, Sequence, Writing};
+use crate::ElementSet;
 use crate::ids::{Direction, ElementId, LabelId, NodeId, RelationshipId, TypeId, Version};
 use crate::log::provenance::{PROVENANCE_KEY, Provenance};
 use crate::read::{ends_of, place};
 use crate::store::blocks::Space;
 use crate::store::encoding::record::ElementState;
-use crate::store::rows::{AdjacencyKey, Key};
-use crate::valid_time::timeline::encoded::Encoded;
-use crate::value::Value;
+use crate::store::rows::{AdjacencyKey, Key, prefix_end};
 
 /// About what an entry of a set of candidates takes beside its key.
 const CANDIDATE_MEMORY: usize = 24;
@@ -34,127 +47,8 @@ const CANDIDATE_MEMORY: usize = 24;
 /// About what the adjacency rows of a relationship take as candidates.
 const ADJACENCY_MEMORY: usize = 2 * (size_of::<AdjacencyKey>() + CANDIDATE_MEMORY);
 
-/// About what an effect takes beside its state.
-const EFFECT_BYTES: usize = 12;
-
-/// About what an element takes in the table of elements.
-const ELEMENT_MEMORY: usize = size_of::<ElementId>() + size_of::<Written>() + 16;
-
-/// What it takes to apply a change of a stored element: the rows that are read, those of the history, and the store's copy of the batch.
-const NODE_APPLY_MEMORY: usize = 384;
-/// The same for a relationship, which also has a row at each of its ends.
-const RELATIONSHIP_APPLY_MEMORY: usize = 1_280;
-
-/// About what a state takes beside what is in it: its places in the list of its element and in the journal,
-/// and what is allocated for it.
-const STATE_MEMORY: usize =
-    2 * size_of::<OwnState>() + size_of::<ElementId>() + size_of::<ElementState>() + 32;
-
-/// The states of one element in a transaction.
-pub(crate) struct Written {
-    /// Its state in the view, and since when.
-    pub base: Option<(Version, Arc<ElementState>)>,
-    /// The states the transaction gave it, in the order of writing.
-    states: SmallVec<OwnState, 1>,
-    /// Its state after the last commit ahead of the transaction's end that changed it.
-    committed: Option<Option<(Version, Arc<ElementState>)>>,
-    /// What its writes may have changed, also those that were taken back.
-    pub changed: Changed,
-}
-
-/// A state that the transaction gave an element.
-struct OwnState {
-    sequence: Sequence,
-    /// Where in the journal it is noted.
-    noted: usize,
-    /// `None` is deleted.
-    state: Option<Arc<ElementState>>,
-    /// Where a deletion comes from; a state says so itself.
-    provenance: Option<Arc<Provenance>>,
-    /// About what it takes in an effect, and in memory, beyond the state before it.
-    bytes: usize,
-    memory: usize,
-}
-
-impl OwnState {
-    /// Sets what it takes. A timeline grows write by write, and its states share most of it.
-    fn measure(&mut self, before: Option<&Self>) {
-        let (state, provenance) = (self.state.as_deref(), self.provenance.as_deref());
-        let before = before.and_then(|before| before.state.as_deref());
-        let before = before.filter(|before| before.has_timeline());
-        let unshared = state
-            .zip(before)
-            .and_then(|(state, before)| state.since(before));
-        let [bytes, known] = [state, before].map(|state| state.map_or(0, size_of_state));
-        let provenance = provenance.map_or(0, Provenance::bytes);
-        self.bytes = EFFECT_BYTES + bytes.saturating_sub(known) + provenance;
-        self.memory =
-            STATE_MEMORY + unshared.as_ref().or(state).map_or(0, memory_of_state) + provenance;
-    }
-}
-
-impl Written {
-    /// One without states. Adds what it takes to some memory.
-    fn new(base: Option<(Version, Arc<ElementState>)>, memory: &mut usize) -> Self {
-        let written = Self {
-            base,
-            states: SmallVec::new(),
-            committed: None,
-            changed: Changed::default(),
-        };
-        *memory += written.memory();
-        written
-    }
-
-    /// The state that the next commit changes, and since when it is.
-    pub fn before(&self) -> Option<&(Version, Arc<ElementState>)> {
-        match &self.committed {
-            Some(committed) => committed.as_ref(),
-            None => self.base.as_ref(),
-        }
-    }
-
-    /// Whether no check has seen it in another state than the one of the view and the latest.
-    pub fn is_written_once(&self) -> bool {
-        self.states.len() == 1
-    }
-
-    /// Whether the next commit changes it.
-    pub fn is_changed(&self) -> bool {
-        match (self.before(), self.latest()) {
-            (None, None) => false,
-            (Some((_, before)), Some(after)) => before != after,
-            (None, Some(after)) => Encoded::of(after).bytes != Encoded::NOTHING.bytes,
-            _ => true,
-        }
-    }
-
-    /// About what it takes in memory, without the states of the transaction, and what applying its change will take on every member.
-    fn memory(&self) -> usize {
-        let base = self.base.as_ref();
-        ELEMENT_MEMORY
-            + base.map_or(0, |(_, state)| {
-                let rows = match **state {
-                    ElementState::Node { .. } => NODE_APPLY_MEMORY,
-                    ElementState::Relationship { .. } => RELATIONSHIP_APPLY_MEMORY,
-                };
-                size_of::<ElementState>() + rows + 2 * memory_of_state(state)
-            })
-    }
-
-    /// Where its deletion comes from, if that is the last write and it was said.
-    pub fn provenance_of_deletion(&self) -> Option<&Provenance> {
-        self.states.last()?.provenance.as_deref()
-    }
-
-    /// The state with all writes.
-    pub fn latest(&self) -> Option<&Arc<ElementState>> {
-        match self.states.last() {
-            Some(own) => own.state.as_ref(),
-            None => self.base.as_ref().map(|(_, state)| state),
-        }
-    }
-}
+/// So many adjacency rows of staged relationships are sorted in memory at a time.
+const ADJACENCY_ROWS_MAX: usize = 1 << 17;
 
 /// How an element looks through an overlay.
 pub(crate) enum Seen {
@@ -164,17 +58,17 @@ pub(crate) enum Seen {
     Own(Option<Arc<ElementState>>),
 }
 
-/// Writes to elements, by their sequences.
-pub(crate) type ElementWrites = Mutex<BTreeSet<(u64, ElementId)>>;
-
 /// The writes of a transaction.
 #[derive(Default)]
 pub(crate) struct Overlay {
     /// In the order in which they came, which is that of their memory too.
     elements: IndexMap<ElementId, Written, foldhash::fast::RandomState>,
     deferred: Deferred,
-    /// The elements in the order of their states.
+    staged: Option<Box<Staged>>,
+    /// The elements in the order of their states, since the last staging.
     journal: Vec<ElementId>,
+    /// The number of places in the journal before these.
+    journal_start: usize,
     /// The length of the journal at the last mark: states before it must not be overwritten.
     marked: usize,
     /// The length of the journal at the last commit ahead.
@@ -182,80 +76,136 @@ pub(crate) struct Overlay {
     /// Elements written since the last check, by their place in the journal.
     pub checked: usize,
     /// Elements that are not yet as they have to be at the end of the transaction.
-    pub unfinished: BTreeSet<ElementId>,
+    pub unfinished: ElementSet,
     /// No read is bound by a sequence between the two.
     pub settled: (Sequence, Sequence),
     /// For each space a bit for each id that was written at some time, by the id over 64.
     ids: [BTreeMap<u64, u64>; 2],
     /// The adjacency rows of relationships created, from when they are first asked for: most transactions never do.
-    adjacency: OnceLock<BTreeSet<AdjacencyKey>>,
+    adjacency: OnceLock<Adjacency>,
     /// Whether a stored relationship was deleted or given times, so that a row of one may not count.
     pub hides_relationships: bool,
     /// Labels that a stored node has lost at some time: to a write, with its deletion, or perhaps to stated times.
     pub lost_labels: BTreeSet<LabelId>,
-    /// Nodes that got a label at some time.
-    pub labels: BTreeSet<(LabelId, NodeId)>,
-    /// Property rows that came to be at some time: as they came, and in order from when they are first asked for.
-    unsorted_values: Mutex<Vec<Key>>,
-    values: OnceLock<BTreeSet<Key>>,
+    /// Nodes that got a label since the last staging.
+    labels: BTreeSet<(LabelId, NodeId)>,
+    /// Property rows that came to be at some time.
+    pub values: KeySet,
     /// How often an element was given a state, or had one taken back.
     pub changes: u64,
     /// Those who are told of each write.
-    watches: Vec<Weak<ElementWrites>>,
-    /// Roughly the bytes of the effects.
-    pub bytes: usize,
-    /// Roughly the bytes of all this in memory.
-    pub memory: usize,
+    watches: Vec<Weak<Mutex<ElementWrites>>>,
+    /// Roughly the bytes in memory of all that is not staged.
+    memory: usize,
+    /// As much as it took when no file could be made for it.
+    unstageable: usize,
 }
 
 impl Overlay {
     pub fn is_empty(&self) -> bool {
-        self.elements.is_empty()
+        self.elements.is_empty() && !self.is_staged()
     }
 
-    /// Whether more than one element is written.
+    /// Whether more than one element may be written.
     pub fn has_several(&self) -> bool {
-        self.elements.len() > 1
+        self.elements.len() > 1 || self.is_staged()
+    }
+
+    /// Roughly its bytes in memory.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory + self.staged.as_ref().map_or(0, |staged| staged.memory)
+    }
+
+    const fn journal_end(&self) -> usize {
+        self.journal_start + self.journal.len()
     }
 
     /// How an element looks to a read below a sequence.
     pub fn see(&self, element: ElementId, below: u64) -> Seen {
-        let Some(written) = self.elements.get(&element) else {
-            return Seen::AsStored;
-        };
-        let seen = written
-            .states
-            .iter()
-            .rev()
-            .find(|own| own.sequence.0 < below);
-        match seen {
-            Some(own) => Seen::Own(own.state.clone()),
-            None => Seen::AsStored,
+        match self.elements.get(&element) {
+            Some(written) => written.seen(below),
+            None if self
+                .staged_fate(element, below)
+                .is_some_and(|fate| !fate.exists()) =>
+            {
+                Seen::Own(None)
+            }
+            None => (self.read_staged(element)).map_or(Seen::AsStored, |it| it.seen(below)),
         }
     }
 
     /// Whether such a read sees an element otherwise than as stored.
     #[inline]
     pub fn is_seen(&self, element: ElementId, below: u64) -> bool {
-        let written = self.elements.get(&element);
-        written.is_some_and(|written| written.states.iter().any(|own| own.sequence.0 < below))
+        let is_seen = |written: &Written| written.states.iter().any(|own| own.sequence.0 < below);
+        match self.elements.get(&element) {
+            Some(written) => is_seen(written),
+            None => {
+                self.staged_fate(element, below).is_some()
+                    || self.read_staged(element).as_ref().is_some_and(is_seen)
+            }
+        }
     }
 
-    pub fn written(&self, element: ElementId) -> Option<&Written> {
-        self.elements.get(&element)
+    #[inline]
+    fn staged_fate(&self, element: ElementId, below: u64) -> Option<Fate> {
+        self.staged.as_ref()?.fate(element, below)
     }
 
-    /// Whether the transaction has given an element a state of its own. One whose change came to
-    /// nothing is written without having one.
+    /// The fate of an element that the transaction has given a state of its own.
+    pub fn fate(&self, element: ElementId) -> Option<Fate> {
+        match self.elements.get(&element) {
+            Some(written) => written.has_state().then(|| Fate::of(written)),
+            None => (self.staged_fate(element, u64::MAX))
+                .or_else(|| self.read_staged(element).as_ref().map(Fate::of)),
+        }
+    }
+
+    pub fn written(&self, element: ElementId) -> Option<Cow<'_, Written>> {
+        match self.elements.get(&element) {
+            Some(written) => Some(Cow::Borrowed(written)),
+            None => self.read_staged(element).map(Cow::Owned),
+        }
+    }
+
+    /// The state of a written element with all writes.
+    pub fn latest(&self, element: ElementId) -> Option<Arc<ElementState>> {
+        self.written(element)?.latest().cloned()
+    }
+
+    #[inline]
+    fn read_staged(&self, element: ElementId) -> Option<Written> {
+        let (staged, (space, id)) = (self.staged.as_ref()?, place(element));
+        let bits = self.ids[space as usize].get(&(id / 64))?;
+        (bits >> (id % 64) & 1 == 1).then(|| staged.get(element))?
+    }
+
+    /// Has a written element in memory, to be written again. Returns whether there is one.
+    pub fn fetch(&mut self, element: ElementId) -> bool {
+        if self.elements.contains_key(&element) {
+            return true;
+        }
+        let Some((mut written, staged)) = self.read_staged(element).zip(self.staged.as_mut())
+        else {
+            return false;
+        };
+        written.states.iter_mut().for_each(|own| own.measure(None));
+        let memory = written.whole_memory();
+        staged.fetched_memory = staged.fetched_memory.max(memory);
+        self.memory += memory;
+        self.elements.insert(element, written);
+        true
+    }
+
+    /// Whether the transaction has given an element a state of its own.
     pub fn has_state(&self, element: ElementId) -> bool {
-        self.elements
-            .get(&element)
-            .is_some_and(|written| !written.states.is_empty())
+        self.fate(element).is_some()
     }
 
     /// Where the writes to an element that are still to be committed come from, as far as that was said and it exists.
     pub fn provenance(&self, element: ElementId) -> Option<Provenance> {
-        let last = self.elements.get(&element)?.states.last()?;
+        let written = self.written(element)?;
+        let last = written.states.last()?;
         let state = last
             .state
             .as_ref()
@@ -271,7 +221,7 @@ impl Overlay {
         direction: Direction,
         types: &[TypeId],
         other: Option<NodeId>,
-    ) -> impl Iterator<Item = &AdjacencyKey> {
+    ) -> impl Iterator<Item = AdjacencyKey> {
         let key = move |type_id: u32, end: u64| AdjacencyKey {
             node,
             direction,
@@ -279,13 +229,14 @@ impl Overlay {
             neighbour: other.unwrap_or(NodeId(end)),
             relationship: RelationshipId(end),
         };
-        let rows = self.sorted_adjacency();
         let type_from = move |first: u32| {
             let of = |type_id, end| AdjacencyKey {
                 neighbour: NodeId(end),
                 ..key(type_id, end)
             };
-            let row = rows.range(of(first, 0)..=of(u32::MAX, u64::MAX)).next();
+            let row = self
+                .adjacency_within(of(first, 0)..=of(u32::MAX, u64::MAX))
+                .next();
             row.map(|row| row.type_id.0)
         };
         let all = types.is_empty().then(|| type_from(0)).flatten();
@@ -293,33 +244,86 @@ impl Overlay {
         let named = types.iter().enumerate();
         let named = named.filter(|(at, type_id)| !types[..*at].contains(type_id));
         all.chain(named.map(|(_, type_id)| type_id.0))
-            .flat_map(move |type_id| rows.range(key(type_id, 0)..=key(type_id, u64::MAX)))
+            .flat_map(move |type_id| {
+                self.adjacency_within(key(type_id, 0)..=key(type_id, u64::MAX))
+            })
     }
 
-    fn sorted_adjacency(&self) -> &BTreeSet<AdjacencyKey> {
-        self.adjacency.get_or_init(|| {
-            // A view of an earlier instant may lack the rows of a relationship whose times were changed.
-            let is_timed = |own: &Written| {
-                own.states
-                    .iter()
-                    .any(|own| own.state.as_ref().is_some_and(|it| it.has_timeline()))
-            };
-            let created = self
-                .elements()
-                .filter(|(_, written)| written.base.is_none() || is_timed(written));
-            let rows = created.filter_map(|(element, written)| {
-                let mut states = written.states.iter();
-                adjacency_of(element, states.find_map(|own| own.state.as_deref())?)
-            });
-            rows.flatten().collect()
-        })
+    fn adjacency_within(
+        &self,
+        keys: RangeInclusive<AdjacencyKey>,
+    ) -> impl Iterator<Item = AdjacencyKey> {
+        let Adjacency { rows, staged } = self.adjacency.get_or_init(|| self.sort_adjacency());
+        let staged = staged.as_ref().map(|runs| {
+            let rows = runs.range(&keys.start().bytes(), prefix_end(&keys.end().bytes()));
+            rows.filter_map(|row| AdjacencyKey::read(row.key()).ok())
+        });
+        merged(rows.range(keys).copied(), staged.into_iter().flatten())
     }
 
-    /// All elements written.
-    pub fn elements(&self) -> impl Iterator<Item = (ElementId, &Written)> {
+    fn sort_adjacency(&self) -> Adjacency {
+        let mut sorted = Adjacency::default();
+        if let Some(staged) = self.staged.as_ref().filter(|it| it.has_adjacency) {
+            let relationships = staged.elements(Space::Relationships);
+            let mut rows = relationships
+                .filter_map(|(id, it)| own_adjacency(id, &it))
+                .flatten()
+                .peekable();
+            while rows.peek().is_some() {
+                sorted.rows = rows.by_ref().take(ADJACENCY_ROWS_MAX).collect();
+                sorted.stage(&staged.file);
+            }
+        }
+        let rows = self
+            .elements
+            .iter()
+            .filter_map(|(id, it)| own_adjacency(*id, it));
+        sorted.rows = rows.flatten().collect();
+        sorted
+    }
+
+    /// The written elements of a space, in no particular order. Right after a staging they ascend.
+    pub fn elements_in(&self, space: Space) -> impl Iterator<Item = (ElementId, Cow<'_, Written>)> {
+        let in_memory = self
+            .elements
+            .iter()
+            .filter(move |(it, _)| place(**it).0 == space);
+        let staged = self.staged.iter().flat_map(move |it| it.elements(space));
+        let staged = staged.filter(|(element, _)| !self.elements.contains_key(element));
+        (in_memory.map(|(element, written)| (*element, Cow::Borrowed(written))))
+            .chain(staged.map(|(element, written)| (element, Cow::Owned(written))))
+    }
+
+    /// The same of both spaces.
+    pub fn elements(&self) -> impl Iterator<Item = (ElementId, Cow<'_, Written>)> {
+        Space::ALL
+            .into_iter()
+            .flat_map(|space| self.elements_in(space))
+    }
+
+    /// The written elements of an overlay that is not staged.
+    pub fn in_memory(&self) -> impl Iterator<Item = (ElementId, &Written)> {
         self.elements
             .iter()
             .map(|(element, written)| (*element, written))
+    }
+
+    /// How many elements were written at some time.
+    pub fn count(&self) -> u64 {
+        let words = self.ids.iter().flat_map(BTreeMap::values);
+        words.map(|bits| u64::from(bits.count_ones())).sum()
+    }
+
+    /// The nodes from one on that got a label at some time, ascending.
+    pub fn labelled(&self, label: LabelId, first: NodeId) -> impl Iterator<Item = NodeId> {
+        let in_memory = self
+            .labels
+            .range((label, first)..=(label, NodeId(u64::MAX)));
+        let staged = self
+            .staged
+            .iter()
+            .flat_map(move |it| it.labelled(label, first));
+        merged(in_memory.map(|(_, node)| *node), staged)
     }
 
     /// The ids from one on that were written at some time, ascending.
@@ -331,20 +335,33 @@ impl Overlay {
         })
     }
 
-    /// The elements written since the last check, each once; at the end also those that were unfinished.
-    pub fn unchecked(&self, is_end: bool) -> Vec<ElementId> {
-        let mut elements = self.journal[self.checked.min(self.journal.len())..].to_vec();
-        if is_end {
-            elements.extend(&self.unfinished);
-        }
+    /// The elements written since the last check, ascending; at the end also those that were unfinished. With `only_demanding`, some
+    /// that are not [demanding](Written::is_demanding) are left out.
+    pub fn unchecked(
+        &self,
+        is_end: bool,
+        only_demanding: bool,
+    ) -> impl Iterator<Item = ElementId> + use<> {
+        let first = self.checked.saturating_sub(self.journal_start);
+        let mut elements = self.journal[first.min(self.journal.len())..].to_vec();
         elements.sort_unstable();
         elements.dedup();
-        elements
+        let staged = self.staged.as_ref();
+        let mut more = staged.map(|it| it.unchecked[usize::from(only_demanding)].clone());
+        if is_end && !self.unfinished.is_empty() {
+            more.get_or_insert_default().add(&self.unfinished);
+        }
+        let more = more.map(|more| Box::new(more.into_iter()));
+        merged(elements.into_iter(), more.into_iter().flatten())
     }
 
     /// The last own state of an element, without the layers of its timeline that a check has passed already.
-    pub fn unchecked_state(&self, element: ElementId) -> Option<Arc<ElementState>> {
-        let states = &self.elements.get(&element)?.states;
+    pub fn unchecked_state(
+        &self,
+        element: ElementId,
+        written: &Written,
+    ) -> Option<Arc<ElementState>> {
+        let states = &written.states;
         let state = states.last()?.state.as_ref()?;
         let since_check = || {
             let checked = states
@@ -352,7 +369,7 @@ impl Overlay {
                 .checked_sub(1)?;
             let checked = states[checked].state.as_deref()?;
             let is_passed =
-                checked.labels() == state.labels() && !self.unfinished.contains(&element);
+                checked.labels() == state.labels() && !self.unfinished.contains(element);
             state.since(checked).filter(|_| is_passed).map(Arc::new)
         };
         Some(since_check().unwrap_or_else(|| Arc::clone(state)))
@@ -361,8 +378,11 @@ impl Overlay {
     /// All is checked up to now; what is overwritten after this is noted anew.
     pub fn all_checked(&mut self) {
         self.deferred.all_checked();
-        self.checked = self.journal.len();
-        self.marked = self.journal.len();
+        self.checked = self.journal_end();
+        self.marked = self.journal_end();
+        if let Some(staged) = &mut self.staged {
+            staged.unchecked = Default::default();
+        }
     }
 
     /// Has room for so many more elements.
@@ -377,25 +397,9 @@ impl Overlay {
         self.elements.entry(element).or_insert_with(new);
     }
 
-    /// Property rows that came to be at some time.
-    pub fn values(&self) -> &BTreeSet<Key> {
-        let sort = || BTreeSet::from_iter(std::mem::take(&mut *self.unsorted_values.lock()));
-        self.values.get_or_init(sort)
-    }
-
     /// Notes a property row that comes to be. One that may be there already takes no memory again.
     pub fn note_value(&mut self, row: Key, may_be_there: bool) {
-        if may_be_there {
-            self.values();
-        }
-        let bytes = size_of::<Key>() + CANDIDATE_MEMORY + if row.spilled() { row.len() } else { 0 };
-        match self.values.get_mut() {
-            Some(values) => self.memory += bytes * usize::from(values.insert(row)),
-            None => {
-                self.unsorted_values.get_mut().push(row);
-                self.memory += bytes;
-            }
-        }
+        self.memory += self.values.insert(row, may_be_there);
     }
 
     /// Gives an element a state. Its base must have been noted, if it has one.
@@ -406,6 +410,9 @@ impl Overlay {
         changed: Changed,
         state: Option<ElementState>,
     ) {
+        if self.is_staged() {
+            self.fetch(element);
+        }
         if let Some(state) = &state {
             self.note_candidates(element, state);
         }
@@ -416,9 +423,8 @@ impl Overlay {
         let provenance = writing.provenance.clone().filter(|_| state.is_none());
         let mut own = OwnState {
             sequence,
-            noted: self.journal.len(),
+            noted: self.journal_end(),
             provenance,
-            bytes: 0,
             memory: 0,
             state: state.map(Arc::new),
         };
@@ -459,21 +465,19 @@ impl Overlay {
             }
         };
         if let Some(gone) = gone {
-            self.bytes = self.bytes.saturating_sub(gone.bytes);
             self.memory = self.memory.saturating_sub(gone.memory);
         }
         // Those that have another before them now.
         for at in written.states.len() - new..written.states.len() {
             let (earlier, later) = written.states.split_at_mut(at);
-            let (bytes, memory, own) = (later[0].bytes, later[0].memory, &mut later[0]);
+            let (memory, own) = (later[0].memory, &mut later[0]);
             own.measure(earlier.last());
-            self.bytes = self.bytes.saturating_sub(bytes) + own.bytes;
             self.memory = self.memory.saturating_sub(memory) + own.memory;
         }
     }
 
     /// All writes so far have become a version; what is written from here on starts from it. Marks
-    /// made before lose their meaning.
+    /// made before lose their meaning. The overlay must not be staged.
     pub fn committed_as(&mut self, version: Version) {
         let first = std::mem::replace(&mut self.committed, self.journal.len());
         for element in self.journal.iter().skip(first) {
@@ -488,7 +492,6 @@ impl Overlay {
         // The states stay as they are: reads see them, and what follows does not overwrite them.
         self.marked = self.journal.len();
         self.checked = self.journal.len();
-        self.bytes = 0;
     }
 
     fn note_candidates(&mut self, element: ElementId, state: &ElementState) {
@@ -507,26 +510,34 @@ impl Overlay {
                 .get_mut()
                 .filter(|_| is_new || state.has_timeline())
             {
-                adjacency.extend(adjacency_of(element, state).into_iter().flatten());
+                adjacency
+                    .rows
+                    .extend(adjacency_of(element, state).into_iter().flatten());
             }
         }
     }
 
     /// The writes from a sequence on, to which all that follow are added for as long as it is held.
-    pub fn watch(&mut self, first: u64) -> Arc<ElementWrites> {
-        let (mut writes, statement) = (BTreeSet::new(), Sequence(first).first_of_statement());
+    pub fn watch(&mut self, first: u64) -> Arc<Mutex<ElementWrites>> {
+        let (mut writes, statement) = (
+            ElementWrites::default(),
+            Sequence(first).first_of_statement(),
+        );
         // Statements write one after the other, so the earlier ones need not be gone through.
         for (at, element) in self.journal.iter().enumerate().rev() {
             let states = self.elements.get(element).map_or(&[][..], |it| &it.states);
-            let Ok(own) = states.binary_search_by_key(&at, |own| own.noted) else {
+            let Ok(own) = states.binary_search_by_key(&(self.journal_start + at), |own| own.noted)
+            else {
                 continue;
             };
             match states[own].sequence {
                 sequence if sequence < statement => break,
-                Sequence(sequence) => {
-                    writes.extend((sequence >= first).then_some((sequence, *element)))
-                }
+                Sequence(sequence) if sequence >= first => writes.insert(sequence, *element),
+                Sequence(_) => {}
             }
+        }
+        if (self.staged.as_ref()).is_some_and(|staged| staged.last_sequence.0 >= first) {
+            writes.unlist_from(first);
         }
         let writes = Arc::new(Mutex::new(writes));
         self.watches.retain(|watch| watch.strong_count() > 0);
@@ -537,19 +548,22 @@ impl Overlay {
     fn note_change(&mut self, element: ElementId, sequence: Sequence) {
         self.changes += 1;
         for writes in self.watches.iter().filter_map(Weak::upgrade) {
-            writes.lock().insert((sequence.0, element));
+            writes.lock().insert(sequence.0, element);
         }
     }
 
     /// Remembers the present so that it can be returned to.
     pub fn mark(&mut self) -> usize {
-        self.marked = self.journal.len();
+        self.marked = self.journal_end();
         self.marked
     }
 
     /// Takes back every state since a mark.
     pub fn rollback_to(&mut self, mark: usize) {
-        while self.journal.len() > mark {
+        if mark < self.journal_start {
+            return self.roll_back_staged(mark);
+        }
+        while self.journal_end() > mark {
             let Some(element) = self.journal.pop() else {
                 break;
             };
@@ -558,7 +572,6 @@ impl Overlay {
                 continue;
             };
             if let Some(own) = written.states.pop() {
-                self.bytes = self.bytes.saturating_sub(own.bytes);
                 self.memory = self.memory.saturating_sub(own.memory);
             }
             if written.states.is_empty()
@@ -578,6 +591,13 @@ fn adjacency_of(element: ElementId, state: &ElementState) -> Option<[AdjacencyKe
         return None;
     };
     Some(both_ways(id, type_id, start, end))
+}
+
+/// The same if the transaction has created it or given it times. A view of an earlier instant may lack the rows of the latter.
+fn own_adjacency(element: ElementId, written: &Written) -> Option<[AdjacencyKey; 2]> {
+    let mut states = written.states.iter().filter_map(|own| own.state.as_deref());
+    let is_own = written.base.is_none() || states.clone().any(ElementState::has_timeline);
+    adjacency_of(element, states.next().filter(|_| is_own)?)
 }
 
 /// The two adjacency rows of a relationship.
@@ -600,42 +620,10 @@ pub(crate) fn both_ways(
     })
 }
 
-/// At most the bytes of a state in an effect.
-pub(crate) fn size_of_state(state: &ElementState) -> usize {
-    let properties = state.properties().iter();
-    4 + state.labels().len()
-        + properties
-            .map(|(_, value)| 2 + size_in_effect(value))
-            .sum::<usize>()
-}
-
-/// About the memory of what a state holds.
-fn memory_of_state(state: &ElementState) -> usize {
-    let properties = state.properties().iter();
-    size_of_val(state.labels())
-        + properties
-            .map(|(key, value)| size_of_val(key) + size_of_val(value) + value.heap_bytes())
-            .sum::<usize>()
-}
-
-/// About the bytes of a value in an effect.
-fn size_in_effect(value: &Value) -> usize {
-    let of_item = |item: &Value| match item {
-        Value::String(text) => 1 + text.len(),
-        Value::Bytes(bytes) => 1 + bytes.len(),
-        Value::Sealed(sealed) => 1 + sealed.ciphertext.len(),
-        _ => 1,
-    };
-    match value {
-        // A stored list has no lists.
-        Value::List(items) => 1 + items.iter().map(of_item).sum::<usize>(),
-        item => of_item(item),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::value::Value;
 
     #[test]
     fn adjacency_gives_the_rows_that_are_asked_for_and_no_others() {
@@ -669,7 +657,7 @@ mod tests {
                             && other.is_none_or(|other| other == row.neighbour)
                     });
                     let found = overlay.adjacency(node, direction, types, other);
-                    assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
+                    assert_eq!(Vec::from_iter(found), Vec::from_iter(expected.copied()));
                 }
             }
         }
@@ -694,22 +682,21 @@ mod tests {
             );
         };
         put(&mut overlay, node(1, "a text"), 1);
-        let kept = (overlay.bytes, overlay.memory);
-        assert!(kept.0 > 6 && kept.1 > 100, "{kept:?}");
+        let kept = overlay.memory;
+        assert!(kept > 100, "{kept}");
         let mark = overlay.mark();
         put(&mut overlay, node(1, "a text"), 2);
-        assert!(overlay.bytes > kept.0 && overlay.memory > kept.1);
-        let twice = (overlay.bytes, overlay.memory);
+        assert!(overlay.memory > kept);
+        let twice = overlay.memory;
         // Written again where nobody has seen it.
         put(&mut overlay, node(1, "a text"), 2);
-        assert_eq!((overlay.bytes, overlay.memory), twice);
+        assert_eq!(overlay.memory, twice);
         overlay.rollback_to(mark);
-        assert_eq!((overlay.bytes, overlay.memory), kept);
+        assert_eq!(overlay.memory, kept);
         // Of a new element what finds it stays.
         put(&mut overlay, node(2, &"long".repeat(1_000)), 3);
-        assert!(overlay.memory > kept.1 + 4_000);
+        assert!(overlay.memory > kept + 4_000);
         overlay.rollback_to(mark);
-        assert_eq!(overlay.bytes, kept.0);
-        assert!(overlay.memory < kept.1 + 100);
+        assert!(overlay.memory < kept + 100);
     }
 }

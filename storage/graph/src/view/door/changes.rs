@@ -358,16 +358,14 @@ impl GraphRead {
         }
         let versions = Version(version.0 - 1)..=version;
         let mut candidates = std::mem::take(&mut record.touched);
-        for at in (0..candidates.len()).filter(|_| !mask.shows_all_nodes()) {
-            if let ElementId::Node(node) = candidates[at]
-                && self.may_be_reclassified(mask, node, version)?
-            {
+        let mut adjacent = crate::ElementSet::default();
+        for node in candidates.nodes().take_while(|_| !mask.shows_all_nodes()) {
+            if self.may_be_reclassified(mask, node, version)? {
                 let found = self.raw.expand_within(versions.clone(), node, None, &[])?;
-                candidates.extend(found.into_iter().map(|(id, _)| ElementId::Relationship(id)));
+                adjacent.extend(found.into_iter().map(|(id, _)| ElementId::Relationship(id)));
             }
         }
-        candidates.sort_unstable();
-        candidates.dedup();
+        candidates.add(&adjacent);
         for element in candidates {
             let is_changed = match self.history_of(element)? {
                 History::Stored(_) => true,
