@@ -27,6 +27,7 @@ mod rules;
 mod scans;
 mod shortcuts;
 mod spill;
+mod staged;
 mod tickets;
 mod trace;
 mod transactions;

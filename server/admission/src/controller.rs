@@ -15,7 +15,7 @@ use crate::cancel::CancelToken;
 use crate::machine::machine_bytes;
 use crate::memory::Pool;
 use crate::scheduler::{Length, Rejected, Requester, Scheduler, Terms, TicketId};
-use crate::{Fairness, Load, Moment, Units, Usage};
+use crate::{Fairness, Limits, Load, Moment, Units, Usage};
 
 /// How a server admits queries.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,6 +96,8 @@ struct Inside {
     threads: HashMap<TicketId, Thread>,
     /// The memory of tenants, and of users by tenant and id.
     pools: Pools,
+    /// The same for the disk space of staged transactions.
+    disk_pools: Pools,
 }
 
 /// See the module.
@@ -104,6 +106,8 @@ pub struct Admission {
     began: Instant,
     wait_max: Duration,
     memory: Arc<Pool>,
+    /// It has no limit of its own, because the spill space has one.
+    disk: Arc<Pool>,
 }
 
 impl std::fmt::Debug for Admission {
@@ -132,10 +136,12 @@ impl Admission {
                 scheduler: Scheduler::new(terms),
                 threads: HashMap::default(),
                 pools: HashMap::default(),
+                disk_pools: HashMap::default(),
             }),
             began: Instant::now(),
             wait_max: settings.wait_max,
             memory: Pool::outermost(settings.memory_bytes_max),
+            disk: Pool::outermost(usize::MAX),
         })
     }
 
@@ -172,22 +178,19 @@ impl Admission {
     /// The budget of a user's queries, within that of the tenant.
     #[must_use]
     pub fn pool_of(&self, of: &Requester) -> Arc<Pool> {
-        let mut inside = self.inside.lock();
-        let pools = &mut inside.pools;
-        let tenant_bytes = of.tenant_limits.memory_bytes_max;
-        let tenant = known(pools, (Arc::clone(&of.quota), None), || {
-            let whose = format!("the tenant `{}`", of.quota);
-            Pool::within(&self.memory, whose, tenant_bytes)
-        });
-        tenant.limit(tenant_bytes);
-        let user_bytes = of.user_limits.memory_bytes_max;
-        let user = known(
-            pools,
-            (Arc::clone(&of.quota), Some(Arc::clone(&of.user))),
-            || Pool::within(&tenant, format!("the user `{}`", of.user), user_bytes),
-        );
-        user.limit(user_bytes);
-        user
+        budget(&mut self.inside.lock().pools, &self.memory, of, |limits| {
+            limits.memory_bytes_max
+        })
+    }
+
+    /// The same for the disk space of a user's staged transactions.
+    pub(crate) fn disk_pool_of(&self, of: &Requester) -> Arc<Pool> {
+        budget(
+            &mut self.inside.lock().disk_pools,
+            &self.disk,
+            of,
+            |limits| limits.staged_bytes_max,
+        )
     }
 
     /// Waits until a query may run.
@@ -279,6 +282,27 @@ impl Admission {
             }
         }
     }
+}
+
+/// The budget of a user within that of the tenant, each with the present value of a limit.
+fn budget(
+    pools: &mut Pools,
+    all: &Arc<Pool>,
+    of: &Requester,
+    limit: fn(&Limits) -> Option<usize>,
+) -> Arc<Pool> {
+    let [tenant_bytes, user_bytes] = [limit(&of.tenant_limits), limit(&of.user_limits)];
+    let tenant = known(pools, (Arc::clone(&of.quota), None), || {
+        Pool::within(all, format!("the tenant `{}`", of.quota), tenant_bytes)
+    });
+    tenant.limit(tenant_bytes);
+    let user = known(
+        pools,
+        (Arc::clone(&of.quota), Some(Arc::clone(&of.user))),
+        || Pool::within(&tenant, format!("the user `{}`", of.user), user_bytes),
+    );
+    user.limit(user_bytes);
+    user
 }
 
 fn known(

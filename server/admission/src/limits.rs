@@ -30,6 +30,8 @@ pub struct Limits {
     pub units_burst: Option<u64>,
     /// How much memory the materialised views of a tenant's graphs may take. The views enforce it, and have a default.
     pub view_bytes_max: Option<u64>,
+    /// How much disk space all staged transactions may take together.
+    pub staged_bytes_max: Option<usize>,
 }
 
 impl Default for Limits {
@@ -44,6 +46,7 @@ impl Default for Limits {
             units_per_second: None,
             units_burst: None,
             view_bytes_max: None,
+            staged_bytes_max: None,
         }
     }
 }
@@ -76,7 +79,7 @@ pub enum BadLimit {
 
 impl Limits {
     /// The names of the limits, by which they are kept and set.
-    pub const NAMES: [&'static str; 9] = [
+    pub const NAMES: [&'static str; 10] = [
         "weight",
         "concurrent",
         "queued",
@@ -86,6 +89,7 @@ impl Limits {
         "unitsPerSecond",
         "unitsBurst",
         "viewBytes",
+        "stagedBytes",
     ];
 
     /// How many request units may be saved up, if their rate is limited.
@@ -97,7 +101,7 @@ impl Limits {
 
     /// The limits as numbers, in the order of [`Self::NAMES`].
     #[must_use]
-    pub fn values(&self) -> [Option<i64>; 9] {
+    pub fn values(&self) -> [Option<i64>; 10] {
         let large = |value: Option<u64>| value.map(|it| i64::try_from(it).unwrap_or(i64::MAX));
         [
             Some(i64::from(self.weight)),
@@ -112,6 +116,7 @@ impl Limits {
             large(self.units_per_second),
             large(self.units_burst),
             large(self.view_bytes_max),
+            large(self.staged_bytes_max.map(|bytes| bytes as u64)),
         ]
     }
 
@@ -139,7 +144,7 @@ impl Limits {
             "weight" => (1, WEIGHT_MAX),
             // A queue of none: whoever cannot run at once is rejected.
             "queued" => (0, i64::from(u32::MAX)),
-            "viewBytes" => (0, i64::MAX),
+            "viewBytes" | "stagedBytes" => (0, i64::MAX),
             "concurrent" => (1, i64::from(u32::MAX)),
             // Leaves room for arithmetic in thousandths.
             "unitsPerSecond" | "unitsBurst" => (1, 1_000_000_000_000),
@@ -155,14 +160,14 @@ impl Limits {
         }
         let large = value.map(i64::cast_unsigned);
         let small = large.map(|value| u32::try_from(value).unwrap_or(u32::MAX));
+        let size = large.map(|value| usize::try_from(value).unwrap_or(usize::MAX));
         match known {
             "weight" => self.weight = small.unwrap_or(1),
             "concurrent" => self.concurrent_max = small,
             "queued" => self.queued_max = small,
             "timeMs" => self.time_max = large.map(Duration::from_millis),
-            "memoryBytes" => {
-                self.memory_bytes_max = large.map(|it| usize::try_from(it).unwrap_or(usize::MAX));
-            }
+            "memoryBytes" => self.memory_bytes_max = size,
+            "stagedBytes" => self.staged_bytes_max = size,
             "rows" => self.rows_max = large,
             "unitsPerSecond" => self.units_per_second = large,
             "unitsBurst" => self.units_burst = large,
@@ -183,7 +188,7 @@ mod tests {
             limits.set(name, Some(number)).expect("a limit");
         }
         let told: Vec<_> = limits.values().into_iter().flatten().collect();
-        assert_eq!(told, (10..19).collect::<Vec<i64>>());
+        assert_eq!(told, (10..20).collect::<Vec<i64>>());
         for name in Limits::NAMES {
             limits.set(name, None).expect("taken away");
         }

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use crate::memory::OverBudget;
+use crate::memory::{OverBudget, Pool};
 use crate::ticket::Ticket;
 
 /// Memory is taken in pieces of at least, and normally at most, so many bytes.
@@ -17,6 +17,8 @@ const PIECE_BYTES_MAX: usize = 1 << 20;
 pub struct Reservation {
     ticket: OnceLock<Arc<Ticket>>,
     bytes: AtomicUsize,
+    /// The budget of disk space, and how much of it is held, once a transaction is staged.
+    disk: OnceLock<(Arc<Pool>, AtomicUsize)>,
 }
 
 /// Somebody got no more memory.
@@ -39,6 +41,7 @@ impl Reservation {
         Self {
             ticket: ticket.into(),
             bytes: AtomicUsize::new(0),
+            disk: OnceLock::new(),
         }
     }
 
@@ -105,6 +108,23 @@ impl Reservation {
         Ok(())
     }
 
+    /// Sees to it that so much disk space is held for a staged transaction. Its file only grows, so the space stays held.
+    ///
+    /// # Errors
+    /// The user or the tenant may stage no more.
+    pub fn cover_disk(&self, bytes: usize) -> Result<(), OverBudget> {
+        let Some(ticket) = self.ticket.get() else {
+            return Ok(());
+        };
+        let (pool, held) = self
+            .disk
+            .get_or_init(|| (ticket.disk_pool(), AtomicUsize::new(0)));
+        let missing = bytes.saturating_sub(held.load(Ordering::Relaxed));
+        pool.take(missing)?;
+        held.fetch_add(missing, Ordering::Relaxed);
+        Ok(())
+    }
+
     /// Gives back what so many bytes do not need.
     pub fn settle(&self, bytes: usize) {
         let held = self.bytes();
@@ -128,6 +148,9 @@ impl Reservation {
 impl Drop for Reservation {
     fn drop(&mut self) {
         self.settle(0);
+        if let Some((pool, held)) = self.disk.take() {
+            pool.give_back(held.into_inner());
+        }
     }
 }
 

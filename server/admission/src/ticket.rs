@@ -122,6 +122,11 @@ impl Ticket {
             .get_or_init(|| self.admission.pool_of(&self.requester))
     }
 
+    /// The disk space for the staged transactions of whom it runs for.
+    pub(crate) fn disk_pool(&self) -> Arc<Pool> {
+        self.admission.disk_pool_of(&self.requester)
+    }
+
     /// Waits until the query may run, or until its deadline, or until one of the tokens is set.
     ///
     /// # Errors

@@ -14,7 +14,7 @@ use hashbrown::HashMap;
 use retrograph_admission::Ticket;
 use retrograph_graph::ids::{ElementId, NodeId, RelationshipId, TypeId};
 use retrograph_graph::value::{NodeRef, RelationshipRef, Value, ViewNumber};
-use retrograph_graph::{GraphError, GraphRead};
+use retrograph_graph::{ElementSet, GraphError, GraphRead};
 
 use super::error::QueryError;
 
@@ -32,7 +32,15 @@ pub enum Control {
 pub struct Views {
     pub(crate) reads: Vec<GraphRead>,
     /// What is still known of the relationships that the statement deleted, also in transactions that were rolled back.
-    pub(crate) deleted: Arc<HashMap<RelationshipId, Ends>>,
+    pub(crate) deleted: Arc<DeletedRelationships>,
+}
+
+/// The relationships that a statement has deleted.
+#[derive(Clone, Default)]
+pub(crate) struct DeletedRelationships {
+    pub(crate) all: ElementSet,
+    /// Those that the same transaction had created. The store knows the ends of the others.
+    pub(crate) never_stored: HashMap<RelationshipId, Ends>,
 }
 
 /// Type, start and end of a relationship.
@@ -43,6 +51,14 @@ impl Views {
     #[must_use]
     pub fn get(&self, view: ViewNumber) -> &GraphRead {
         self.reads.get(view as usize).unwrap_or(&self.reads[0])
+    }
+
+    /// The type and the ends of a relationship that the statement has deleted.
+    pub(crate) fn ends_of_deleted(&self, id: RelationshipId) -> Result<Option<Ends>, GraphError> {
+        match self.deleted.never_stored.get(&id) {
+            None if self.deleted.all.contains(id.into()) => self.reads[0].ends_ever(id),
+            ends => Ok(ends.copied()),
+        }
     }
 
     /// All views; never empty.
@@ -370,7 +386,7 @@ fn relationship_output(
     if let Some(found) = RelationshipOutput::read(of.id, read)? {
         return Ok(found);
     }
-    let (type_id, start, end) = views.deleted.get(&of.id).copied().unwrap_or_default();
+    let (type_id, start, end) = views.ends_of_deleted(of.id)?.unwrap_or_default();
     Ok(RelationshipOutput {
         id: of.id,
         type_name: read.catalog().type_name(type_id).unwrap_or_default(),

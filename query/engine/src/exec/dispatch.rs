@@ -388,7 +388,7 @@ pub(super) fn operate(
         Operator::Barrier { .. } => {
             if let Kind::Barrier(held) = kind {
                 batch.retain(live);
-                held.push("Barrier", batch, context)?;
+                held.push(batch, context)?;
             }
             Ok(Flow::More)
         }

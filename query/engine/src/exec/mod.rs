@@ -26,7 +26,7 @@ mod profiler;
 pub(crate) mod result_rows;
 mod row_buffer;
 mod row_expander;
-mod spill;
+pub(crate) mod spill;
 pub(crate) mod vector;
 
 pub(crate) use self::expressions::eval_single;

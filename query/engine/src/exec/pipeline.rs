@@ -33,7 +33,7 @@ use super::operators::subquery::apply::Mode;
 use super::operators::subquery::fork::ForkState;
 use super::operators::subquery::in_transactions::TransactionsState;
 use super::operators::write;
-use super::row_buffer::Held;
+use super::spill::queue::BatchQueue;
 use super::vector::Vector;
 use crate::base::error::{QueryError, RuntimeError, RuntimeKind};
 use crate::functions::apoc;
@@ -85,7 +85,7 @@ pub(crate) enum Kind {
         draws_all: bool,
     },
     /// Rows held back.
-    Barrier(Held),
+    Barrier(BatchQueue),
     /// Rows for the next transaction.
     Transactions(Box<TransactionsState>),
     /// Rows held back for several pipelines.
@@ -308,7 +308,7 @@ pub(crate) fn kind_of(operator: &Operator, live: &Live, draws_all: bool) -> Kind
             left: None,
             draws_all,
         },
-        Operator::Barrier { .. } => Kind::Barrier(Held::default()),
+        Operator::Barrier { .. } => Kind::Barrier(BatchQueue::default()),
         Operator::Optional { inner, .. } => Kind::Nested {
             inner: vec![states_of(inner, live)],
             mode: if is_rowwise(inner) {
@@ -363,7 +363,7 @@ pub(crate) fn begin(states: &mut [State], entry: &Batch) {
             Kind::MatchOnce(state) => state.begin(entry),
             Kind::Skip(left) => *left = None,
             Kind::Limit { left, .. } => *left = None,
-            Kind::Barrier(held) => *held = Held::default(),
+            Kind::Barrier(held) => *held = BatchQueue::default(),
             Kind::Transactions(state) => state.begin(),
             Kind::Fork(state) => state.begin(entry),
         }
@@ -570,9 +570,7 @@ fn finish_first(
                 sort.finish(keys, &state.live, context, &mut rest)?;
             }
             (Kind::Barrier(held), _) => {
-                let Held { rows, charged } = std::mem::take(held);
-                push_in_parts(rows, &state.live, context, &mut rest)?;
-                context.release(charged);
+                std::mem::take(held).drain(&state.live, context, &mut rest)?;
             }
             _ => {}
         }

@@ -92,9 +92,9 @@ pub struct CallContext<'a> {
     pub caller: &'a Caller,
     /// Views of graphs that were made for the answer; see [`CallContext::show_elements_of`].
     pub made: Vec<GraphRead>,
-    /// A query and its variables, which runs in the caller's transaction before the rows of `later` are drawn. Only a procedure
+    /// A query that runs in the caller's transaction before the rows of `later` are drawn. Only a procedure
     /// whose name ends with `.write` may have one.
-    pub statement: Option<(String, Map)>,
+    pub statement: Option<Statement>,
     /// The memory of the query.
     pub memory: Memory<'a>,
     /// The files that queries may read.
@@ -132,6 +132,14 @@ pub struct Ending {
 
 /// Gives the next row of a procedure; none at the end.
 pub type NextRow = Box<dyn FnMut(&CallContext<'_>) -> Result<Option<Vec<Value>>, QueryError>>;
+
+/// A query that a procedure has its caller run.
+pub struct Statement {
+    /// The query.
+    pub text: String,
+    /// The variables of each run. A large write is given in parts, so that only one of them is in memory.
+    pub runs: Box<dyn Iterator<Item = Result<Map, QueryError>>>,
+}
 
 /// Rows that a procedure yields one by one, as they are wanted.
 pub struct Rows {

@@ -7,7 +7,7 @@ use retrograph_engine::functions::{CallContext, Guard, Rows};
 use retrograph_engine::types::Type;
 use retrograph_engine::{Needs, QueryError};
 use retrograph_extension::{Signature, UnderPolicy};
-use retrograph_graph::value::{Map, Value};
+use retrograph_graph::value::Value;
 use retrograph_server::Database;
 
 use crate::catalog::{Catalog, Owner};
@@ -16,6 +16,7 @@ use crate::refused;
 
 /// The names and types of parameters, or of columns.
 pub(crate) type Fields<'f> = &'f [(&'static str, Type)];
+use crate::writing::Writing;
 
 /// A row, by the names of its columns. A column that it lacks is null.
 pub(crate) type Row = Vec<(&'static str, Value)>;
@@ -25,8 +26,8 @@ pub(crate) enum Answer {
     Rows(Vec<Row>),
     /// Rows with all their columns in order, which are made as they are wanted.
     Streamed(Rows),
-    /// A statement to run in the caller's transaction, its variables, and the row that follows.
-    Written(String, Map, Row),
+    /// Something to write in the caller's transaction.
+    Written(Box<Writing>),
 }
 
 pub(crate) struct Call<'a, 'c> {
@@ -86,13 +87,14 @@ impl Registry<'_> {
                         return Ok(rows.iter().map(|row| in_order(row, &columns)).collect());
                     }
                     Answer::Streamed(rows) => call.context.later = Some(rows),
-                    Answer::Written(text, given, row) => {
+                    Answer::Written(writing) => {
+                        let (statement, row) = writing.into_statement();
                         let (mut row, columns, began) =
                             (Some(row), Arc::clone(&columns), Instant::now());
-                        call.context.statement = Some((text, given));
+                        call.context.statement = Some(statement);
                         call.context.later = Some(Rows::found(0, move || {
                             let time = vec![("writeMillis", millis(began))];
-                            Some(in_order(&[row.take()?, time].concat(), &columns))
+                            Some(in_order(&[row.take()?(), time].concat(), &columns))
                         }));
                     }
                 }

@@ -20,6 +20,7 @@ mod projection;
 mod properties;
 mod relationships;
 mod selection;
+mod writing;
 
 use std::sync::Arc;
 

@@ -7,17 +7,16 @@ use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::functions::Rows;
 use retrograph_engine::types::Type;
-use retrograph_graph::ids::NodeId;
-use retrograph_graph::value::{Map, NodeRef, Value};
+use retrograph_graph::value::{Map, Value};
 
 use crate::algorithms::{Algorithm, Found, Link, Outcome, Run};
 use crate::call::{Answer, Call, Registry, Row, count, millis};
 use crate::config::Config;
 use crate::listing::{ESTIMATE, estimate};
 use crate::projection::{Name, Projection, Relationships, id_value};
-use crate::properties::write_nodes;
 use crate::refused;
 use crate::selection::Selection;
+use crate::writing::{write_nodes, write_relationships};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {
@@ -151,18 +150,27 @@ fn run(call: &Call<'_, '_>, algorithm: &Algorithm, mode: Mode) -> Result<Answer,
         (Mode::Stream, found, _) => Ok(Answer::Streamed(stream(selection, found))),
         (Mode::Mutate, found, Some(target)) => mutate(call, &selection, found, target, row),
         (Mode::Write, Found::Nodes(values), Some((property, _))) => {
-            let values = (0..).zip(values).filter_map(|(node, found)| {
+            let nodes = (0..).zip(values).filter_map(move |(node, found)| {
                 Some((
                     selection.id(node),
-                    Value::map([(property.clone(), found?.stored)]),
+                    Map::from([(property.clone(), found?.stored)]),
                 ))
             });
-            write_nodes(call, values, |written| {
-                [row, vec![("nodePropertiesWritten", count(written))]].concat()
-            })
+            Ok(write_nodes(call, nodes, (row, "nodePropertiesWritten")))
         }
         (Mode::Write, Found::Links(links), Some((property, Some(type_name)))) => {
-            write_links(call, &selection, links, [property, type_name], row)
+            let links = links.into_iter().map(move |link| {
+                let properties = link
+                    .written
+                    .into_iter()
+                    .map(|(key, value)| (key.into(), value));
+                let properties = properties.chain([(property.clone(), Value::Float(link.value))]);
+                (
+                    link.ends.map(|node| selection.id(node)),
+                    properties.collect(),
+                )
+            });
+            Ok(write_relationships(call, links, type_name, row))
         }
         _ => Ok(Answer::Rows(vec![row])),
     }
@@ -248,57 +256,4 @@ fn mutate(
         .put(call, projection, Some(&selection.projection))?;
     row.push(("mutateMillis", millis(began)));
     Ok(Answer::Rows(vec![row]))
-}
-
-fn write_links(
-    call: &Call<'_, '_>,
-    selection: &Selection,
-    links: Vec<Link>,
-    [property, type_name]: [Name; 2],
-    row: Row,
-) -> Result<Answer, QueryError> {
-    let links = links.into_iter().map(|link| {
-        let properties = link
-            .written
-            .into_iter()
-            .map(|(key, value)| (key.into(), value));
-        (
-            link.ends.map(|node| selection.id(node)),
-            properties
-                .chain([(property.clone(), Value::Float(link.value))])
-                .collect(),
-        )
-    });
-    write_relationships(call, links, type_name, row)
-}
-
-/// Creates relationships of one type. Nodes that the graph no longer has get none.
-pub(crate) fn write_relationships(
-    call: &Call<'_, '_>,
-    relationships: impl Iterator<Item = ([NodeId; 2], Map)>,
-    type_name: Name,
-    mut row: Row,
-) -> Result<Answer, QueryError> {
-    let (mut rows, context) = (Vec::new(), call.context);
-    for (ids, properties) in relationships {
-        if context.read.node_exists(ids[0])? && context.read.node_exists(ids[1])? {
-            let [start, end] = ids.map(|id| {
-                Value::Node(NodeRef {
-                    id,
-                    view: context.number,
-                })
-            });
-            rows.push(Value::list([start, end, Value::map(properties)]));
-        }
-    }
-    row.push(("relationshipsWritten", count(rows.len())));
-    let text = "UNWIND $rows AS row WITH row[0] AS a, row[1] AS b, row[2] AS fields CREATE (a)-[r:$($name)]->(b) SET r = fields";
-    Ok(Answer::Written(
-        text.to_owned(),
-        Map::from([
-            ("rows".into(), Value::list(rows)),
-            ("name".into(), Value::String(type_name)),
-        ]),
-        row,
-    ))
 }

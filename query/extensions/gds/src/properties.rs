@@ -6,13 +6,13 @@ use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::functions::Rows;
 use retrograph_engine::types::Type;
-use retrograph_graph::ids::NodeId;
-use retrograph_graph::value::{Map, NodeRef, Value};
+use retrograph_graph::value::Value;
 
-use crate::call::{Answer, Call, Registry, Row, count};
+use crate::call::{Answer, Call, Registry, count};
 use crate::config::{Config, names};
 use crate::projection::{Name, Projection, id_value, node_id, part};
 use crate::refused;
+use crate::writing::write_nodes;
 
 pub(crate) fn register(registry: &Registry<'_>) {
     let (name, id, value) = (
@@ -214,62 +214,28 @@ fn write(call: &Call<'_, '_>) -> Result<Answer, QueryError> {
         Config::new(call.name, call.argument(3))?.finish()?,
     );
     let properties = chosen(call, &projection)?;
-    let fields = |place: usize| {
-        Value::map(
-            properties
-                .iter()
-                .map(|(name, values)| (name.clone(), values[place].clone()))
-                .filter(|(_, value)| !value.is_null()),
-        )
-    };
-    let values = projection
-        .labelled(filter(call, 2)?.as_deref())?
-        .into_iter()
-        .map(|place| (projection.nodes[place as usize], fields(place as usize)));
     let written = Value::List(
         properties
             .iter()
             .map(|(name, _)| Value::String(name.clone()))
             .collect(),
     );
-    write_nodes(call, values, |all| {
-        vec![
-            ("graphName", call.argument(0).clone()),
-            ("nodeProperties", written),
-            ("propertiesWritten", count(all)),
-            ("configuration", configuration),
-        ]
-    })
-}
-
-/// Sets a map of properties on each of some nodes that the graph still has. `row` is told how many properties these are.
-pub(crate) fn write_nodes(
-    call: &Call<'_, '_>,
-    values: impl Iterator<Item = (NodeId, Value)>,
-    row: impl FnOnce(usize) -> Row,
-) -> Result<Answer, QueryError> {
-    let (mut rows, mut written, mut watcher) = (Vec::new(), 0, call.watcher());
-    for (id, fields) in values {
-        if let Value::Map(map) = &fields
-            && call.context.read.node_exists(id)?
-        {
-            written += map.len();
-            watcher.keep(fields.heap_bytes())?;
-            rows.push(Value::list([
-                Value::Node(NodeRef {
-                    id,
-                    view: call.context.number,
-                }),
-                fields,
-            ]));
-        }
-    }
-    let text = "UNWIND $rows AS row WITH row[0] AS n, row[1] AS fields SET n += fields";
-    Ok(Answer::Written(
-        text.to_owned(),
-        Map::from([("rows".into(), Value::list(rows))]),
-        row(written),
-    ))
+    let row = vec![
+        ("graphName", call.argument(0).clone()),
+        ("nodeProperties", written),
+        ("configuration", configuration),
+    ];
+    let places = projection.labelled(filter(call, 2)?.as_deref())?;
+    let nodes = places.into_iter().map(move |place| {
+        let fields = properties
+            .iter()
+            .map(|(name, values)| (name.clone(), values[place as usize].clone()));
+        (
+            projection.nodes[place as usize],
+            fields.filter(|(_, value)| !value.is_null()).collect(),
+        )
+    });
+    Ok(write_nodes(call, nodes, (row, "propertiesWritten")))
 }
 
 fn remove(call: &Call<'_, '_>) -> Result<Answer, QueryError> {

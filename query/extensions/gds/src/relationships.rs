@@ -5,13 +5,13 @@ use std::sync::Arc;
 use retrograph_engine::Needs;
 use retrograph_engine::QueryError;
 use retrograph_engine::types::Type;
-use retrograph_graph::value::{Map, Value};
+use retrograph_graph::value::Value;
 
 use crate::call::{Answer, Call, Registry, count};
 use crate::config::Config;
-use crate::modes::write_relationships;
 use crate::projection::{Name, Projection, Relationships};
 use crate::refused;
+use crate::writing::write_relationships;
 
 pub(crate) fn register(registry: &Registry<'_>) {
     let named = [
@@ -79,8 +79,6 @@ fn write(call: &Call<'_, '_>) -> Result<Answer, QueryError> {
         ),
         _ => None,
     };
-    call.watcher()
-        .keep(relationships.ends.len() * 8 * size_of::<Value>())?;
     let row = vec![
         ("graphName", call.argument(0).clone()),
         ("relationshipType", call.argument(1).clone()),
@@ -91,13 +89,17 @@ fn write(call: &Call<'_, '_>) -> Result<Answer, QueryError> {
         ),
         ("configuration", configuration),
     ];
-    let all = relationships.ends.iter().enumerate().map(|(at, ends)| {
+    let key = property.map(|(key, _)| key.clone());
+    let all = (0..relationships.ends.len()).map(move |at| {
+        let field = key
+            .iter()
+            .map(|key| (key.clone(), Value::Float(relationships.properties[key][at])));
         (
-            ends.map(|end| projection.nodes[end as usize]),
-            Map::from_iter(property.map(|(key, values)| (key.clone(), Value::Float(values[at])))),
+            relationships.ends[at].map(|end| projection.nodes[end as usize]),
+            field.collect(),
         )
     });
-    write_relationships(call, all, name, row)
+    Ok(write_relationships(call, all, name, row))
 }
 
 fn remove(call: &Call<'_, '_>) -> Result<Answer, QueryError> {

@@ -53,7 +53,7 @@ pub(super) fn entries() -> Vec<Entry> {
         Signature::new(Needs::ADMINISTER,
             "tenant.setLimits",
             "Says what the users of a tenant may take together: weight, concurrent, queued, timeMs, memoryBytes, \
-             rows, unitsPerSecond, unitsBurst, viewBytes. What is not named stays; null takes a limit away.",
+             rows, unitsPerSecond, unitsBurst, viewBytes, stagedBytes. What is not named stays; null takes a limit away.",
         )
         .takes("name", Type::String)
         .takes("limits", Type::Map)

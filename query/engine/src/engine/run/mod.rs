@@ -15,6 +15,7 @@ use retrograph_cypher::ast::StatementMode;
 use retrograph_graph::ids::{SystemTime, Version};
 use retrograph_graph::value::Value;
 use retrograph_graph::{Attempts, Committed, Graph, GraphRead, Transaction};
+use retrograph_spill::SpillSpace;
 
 use super::adaptive::Trials;
 use super::adaptive::first_rows::run_beside;
@@ -36,6 +37,7 @@ use crate::exec::context::{Commits, Context, Help, Limits, Times, read_only};
 use crate::exec::operators::subquery::in_transactions::{check_commit, within_transaction};
 use crate::exec::pipeline::{Flow, Sink, run_nested};
 use crate::exec::result_rows::ResultRows;
+use crate::exec::spill::queue::RowQueue;
 use crate::exec::vector::value_bytes;
 use crate::plan::{Access, explain};
 use crate::rules::{Rule, Rules};
@@ -341,6 +343,14 @@ impl Run<'_> {
         context
     }
 
+    /// Where rows go that exceed the memory, if they may.
+    fn spill_space(&self) -> Option<&Arc<SpillSpace>> {
+        self.engine
+            .spill
+            .get()
+            .filter(|_| self.rules.allows(Rule::Spill))
+    }
+
     /// Gives a context what a run has beyond a trial.
     fn equip<'c>(
         &'c self,
@@ -365,11 +375,7 @@ impl Run<'_> {
                 .rules
                 .threshold(self.engine.settings.shared_after, Duration::ZERO),
         });
-        context.spill = self
-            .engine
-            .spill
-            .get()
-            .filter(|_| self.rules.allows(Rule::Spill));
+        context.spill = self.spill_space();
         let options = self.options;
         context.commits = self.commits.map(|graph| Commits {
             graph,
@@ -509,15 +515,19 @@ impl Run<'_> {
         transaction.restrict(visibility.clone());
         transaction.trace(options.subjects.clone());
         let reservation = self.limits.account.reservation();
-        let mut held: Vec<Value> = Vec::new();
-        let mut bytes = 0;
         let limit_bytes = self.limits.memory_bytes_max;
+        let mut held = RowQueue::new(
+            "Result",
+            width,
+            self.spill_space(),
+            self.limits.least_memory_limit(),
+        );
         let result = self.statement(
             (&transaction, &reservation),
             None,
             [now, now],
             &mut |row, _| {
-                bytes += row.iter().map(value_bytes).sum::<usize>();
+                let bytes = held.push(row.iter().cloned())?;
                 if bytes > limit_bytes {
                     return Err(QueryError::OutOfMemory {
                         operator: "Result",
@@ -525,7 +535,6 @@ impl Run<'_> {
                     });
                 }
                 self.limits.account.rows(bytes)?;
-                held.extend_from_slice(row);
                 Ok(Control::Continue)
             },
         );
@@ -561,7 +570,8 @@ impl Run<'_> {
             let is_over = || self.limits.check().is_err();
             let mut commit = options.commit_of(&transaction)?;
             commit.activity = commit.activity.or_else(|| self.prepared.plan.undoing());
-            attempts.commit(transaction, commit, &is_over)
+            let committed = attempts.commit(transaction, commit, &is_over);
+            committed.map_err(|error| self.limits.why_stopped(error))
         })?;
         if let Some(ticket) = ticket {
             ticket.leave();
@@ -575,11 +585,14 @@ impl Run<'_> {
                 .traced(options.subjects.clone());
             outcome.views.reads[0] =
                 restriction::apply(read, visibility.as_deref(), committed.version)?;
-            for row in held.chunks(width) {
-                if sink.row(row, &outcome.views)? == Control::Stop {
-                    break;
+            held.drain(|rows| {
+                for row in rows {
+                    if sink.row(row, &outcome.views)? == Control::Stop {
+                        return Ok(Flow::Stop);
+                    }
                 }
-            }
+                Ok(Flow::More)
+            })?;
         }
         Ok(Some((outcome, committed)))
     }

@@ -1,8 +1,9 @@
 //! The memory that the operators and the changes of an execution take.
 
 use retrograph_admission::Reservation;
+use retrograph_graph::GraphError;
 
-use super::Context;
+use super::{Context, Limits};
 use crate::base::error::QueryError;
 use crate::exec::caches::Memo;
 
@@ -11,6 +12,21 @@ const MEMO_PART: usize = 4;
 
 /// An operator that holds less gains nothing by spilling.
 const SPILLED_BYTES_MIN: usize = 32 << 10;
+
+/// Changes are staged once they take this part of the query's memory, unless they take so little that nothing is gained.
+const CHANGES_PART: usize = 8;
+const STAGED_BYTES_MIN: usize = 128 << 10;
+
+impl Limits {
+    /// The least of the query's own limit of memory and those of the budgets that it shares.
+    pub(crate) fn least_memory_limit(&self) -> usize {
+        let shared = self
+            .account
+            .ticket()
+            .map(|ticket| ticket.pool().least_bytes_max());
+        shared.unwrap_or(usize::MAX).min(self.memory_bytes_max)
+    }
+}
 
 impl Context<'_> {
     /// What is kept for later rows.
@@ -93,25 +109,57 @@ impl Context<'_> {
         Ok(())
     }
 
-    /// Takes memory for what an operator has changed by now.
+    /// Takes memory for what an operator has changed by now. Changes that take too much of it are staged on disk.
     pub(crate) fn charge_changes(&mut self, operator: &'static str) -> Result<(), QueryError> {
+        let Some(writer) = &self.writer else {
+            return Ok(());
+        };
+        let (transaction, [_, last]) = (writer.transaction, writer.memory);
+        let bytes = transaction.memory_bytes();
+        if bytes == last {
+            return Ok(());
+        }
+        let covered = self.cover_changes(operator, bytes);
+        let stageable = match bytes > STAGED_BYTES_MIN {
+            true => transaction.stageable_bytes(),
+            false => 0,
+        };
+        if stageable <= STAGED_BYTES_MIN
+            || covered.is_ok() && stageable <= self.least_memory_limit() / CHANGES_PART
+        {
+            return covered;
+        }
+        transaction.stage()?;
+        self.cover_changes(operator, transaction.memory_bytes())
+    }
+
+    /// Has the changes of the transaction be charged so much memory, and the disk space that they take.
+    fn cover_changes(&mut self, operator: &'static str, bytes: usize) -> Result<(), QueryError> {
         let Some(writer) = &mut self.writer else {
             return Ok(());
         };
-        let bytes = writer.transaction.memory_bytes();
-        let [before, last] = &mut writer.memory;
-        if bytes <= *last {
-            return Ok(());
-        }
+        let ([before, last], reservation) = (&mut writer.memory, writer.reservation);
         if let Some(profiler) = &mut self.profiler {
-            profiler.hold(|held| held.saturating_add(bytes - *last));
+            profiler.hold(|held| held.saturating_add(bytes).saturating_sub(*last));
         }
-        *last = bytes;
-        self.changes_bytes = bytes.saturating_sub(*before);
+        (*before, *last) = (bytes.min(*before), bytes);
+        self.changes_bytes = bytes - *before;
+        let staged = writer.transaction.staged_bytes();
+        if staged > writer.staged_bytes {
+            writer.staged_bytes = staged;
+            reservation.settle(bytes);
+            if let Some(caller) = self.caller {
+                writer.transaction.name_actor(&caller.actor);
+            }
+            reservation.cover_disk(staged as usize).map_err(|over| {
+                GraphError::Staging(format!(
+                    "the limit `stagedBytes` of {} ({} bytes) is used up",
+                    over.whose, over.bytes_max
+                ))
+            })?;
+        }
         if bytes > Reservation::FREE_BYTES {
-            let elsewhere = self.limits.account.taken();
-            let reservation = writer.reservation;
-            reservation.cover_beside(operator, bytes, elsewhere)?;
+            reservation.cover_beside(operator, bytes, self.limits.account.taken())?;
         }
         self.limits.account.changes(self.changes_bytes);
         self.check_memory(operator, self.memory_bytes)
@@ -140,11 +188,9 @@ impl Context<'_> {
             .saturating_sub(self.changes_bytes)
     }
 
-    /// The least of the query's own limit and those of the budgets that it shares.
+    /// See [`Limits::least_memory_limit`].
     pub(crate) fn least_memory_limit(&self) -> usize {
-        let ticket = self.limits.account.ticket();
-        let shared = ticket.map_or(usize::MAX, |ticket| ticket.pool().least_bytes_max());
-        shared.min(self.limits.memory_bytes_max)
+        self.limits.least_memory_limit()
     }
 
     /// Whether an operator that holds so many bytes, of which some are charged, should move rows to disk. It does so at half of what

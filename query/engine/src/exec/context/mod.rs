@@ -19,12 +19,15 @@ pub(crate) use helpers::{Help, Helped};
 use retrograph_admission::{CancelToken, Reservation};
 use retrograph_errors::ErrorCode;
 use retrograph_graph::ids::{
-    ElementId, KeyId, LabelId, NodeId, RelationshipId, SystemTime, TypeId, Version,
+    ElementId, KeyId, LabelId, RelationshipId, SystemTime, TypeId, Version,
 };
 use retrograph_graph::personal::SubjectTrace;
 use retrograph_graph::transaction::Writing;
 use retrograph_graph::value::{Value, ViewNumber};
-use retrograph_graph::{CommitInfo, Committed, Graph, GraphRead, Isolation, Sequence, Transaction};
+use retrograph_graph::{
+    CommitError, CommitInfo, Committed, ElementSet, Graph, GraphError, GraphRead, Isolation,
+    Sequence, Transaction,
+};
 use retrograph_spill::SpillSpace;
 pub(crate) use work::Watcher;
 
@@ -86,6 +89,8 @@ pub(crate) struct Writer<'a> {
     reservation: &'a Reservation,
     /// What they took when the execution began, and what they took when it was last looked.
     memory: [usize; 2],
+    /// The disk space that they took when it was last looked.
+    staged_bytes: u64,
 }
 
 impl Writer<'_> {
@@ -104,8 +109,8 @@ impl Writer<'_> {
 /// The elements that the statement has deleted.
 #[derive(Default)]
 pub(crate) struct Deleted {
-    /// Nodes; the relationships are in [`Views::deleted`], with their types and ends.
-    pub(crate) nodes: hashbrown::HashSet<NodeId>,
+    /// Nodes; the relationships are in [`Views::deleted`].
+    pub(crate) nodes: ElementSet,
 }
 
 /// The states of the pipelines of subquery expressions by the address of the pipeline, which the plan
@@ -258,6 +263,14 @@ pub(crate) struct Standing {
 static NOBODY: LazyLock<Caller> = LazyLock::new(Caller::default);
 
 impl Limits {
+    /// The error of a commit. If the commit was stopped, it is the limit that stopped it.
+    pub(crate) fn why_stopped(&self, error: CommitError) -> QueryError {
+        match (&error, self.check()) {
+            (CommitError::Graph(GraphError::Interrupted), Err(cause)) => cause,
+            _ => error.into(),
+        }
+    }
+
     /// What ends another query with this one.
     pub(crate) fn ending(&self) -> Ending {
         let tokens = self.cancel.iter().chain(&self.terminated);
@@ -394,6 +407,7 @@ impl<'a> Context<'a> {
             turns: 0,
             reservation,
             memory: [transaction.memory_bytes(); 2],
+            staged_bytes: 0,
         });
     }
 
@@ -748,7 +762,13 @@ impl<'a> Context<'a> {
     /// Notes that a relationship with this type and these ends is deleted.
     pub(crate) fn note_deleted(&mut self, id: RelationshipId, ends: Ends) {
         self.deleted_mut();
-        Arc::make_mut(&mut self.views.deleted).insert(id, ends);
+        let is_own = self
+            .writer
+            .as_ref()
+            .is_some_and(|it| it.transaction.has_created(id.into()));
+        let deleted = Arc::make_mut(&mut self.views.deleted);
+        deleted.all.insert(id.into());
+        deleted.never_stored.extend(is_own.then_some((id, ends)));
     }
 
     /// Whether the statement deleted an element of this view, as far as the running step can see it: a
@@ -759,10 +779,10 @@ impl<'a> Context<'a> {
         };
         Ok(match element {
             ElementId::Node(id) => {
-                deleted.nodes.contains(&id) && !self.views.reads[0].node_exists(id)?
+                deleted.nodes.contains(element) && !self.views.reads[0].node_exists(id)?
             }
             ElementId::Relationship(id) => {
-                self.views.deleted.contains_key(&id) && self.views.reads[0].ends(id)?.is_none()
+                self.views.deleted.all.contains(element) && self.views.reads[0].ends(id)?.is_none()
             }
         })
     }

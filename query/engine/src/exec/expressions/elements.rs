@@ -358,10 +358,10 @@ pub(crate) fn of_deleted(
     }
     match argument {
         Value::Relationship(of) if name == "type" && of.view == 0 => {
-            let Some((type_id, ..)) = context.views.deleted.get(&of.id) else {
+            let Some((type_id, ..)) = context.views.ends_of_deleted(of.id)? else {
                 return Ok(None);
             };
-            let name = context.read().catalog().type_name(*type_id);
+            let name = context.read().catalog().type_name(type_id);
             Ok(Some(name.map_or(Value::Null, Value::String)))
         }
         argument => check_value(argument, context).map(|()| None),

@@ -1,11 +1,12 @@
 //! Rows on disk, for operators that would exceed the query's memory.
 //!
-//! An operator writes its rows to a [`Store`] as [runs](runs). Three structures are made of these:
+//! An operator writes its rows to a [`Store`] as [runs](runs). Four structures are made of these:
 //!
 //! | Structure | Used by | Method |
 //! | --- | --- | --- |
 //! | Sorted runs that are [merged](merge) | Sorts | External merge sort |
 //! | [`overflow`] | Aggregations and `DISTINCT` | The keys so far stay in memory, and the rows of new keys are partitioned by hash |
+//! | [`queue`] | Barriers, and the rows that procedures and writes hold back | One run, in the order of arrival |
 //! | [`table`] | Hash joins | Rows sorted by hash, with the first hash of each block in memory |
 //!
 //! The rows and their order are those that the operator gives with enough memory, so a receipt replays under any limit.
@@ -13,11 +14,14 @@
 mod codec;
 pub(super) mod merge;
 pub(super) mod overflow;
+pub(crate) mod queue;
 pub(super) mod runs;
 pub(super) mod table;
 
+use std::sync::Arc;
+
 use retrograph_graph::value::Value;
-use retrograph_spill::SpillFile;
+use retrograph_spill::{SpillFile, SpillSpace};
 
 use super::batch::{All, Batch};
 use super::context::Context;
@@ -82,21 +86,33 @@ impl Store {
         bytes: usize,
         context: &mut Context<'_>,
     ) -> Option<Self> {
-        let Ok(file) = context.spill?.create(bytes as u64) else {
+        let Some(mut store) = Self::create(
+            operator,
+            context.spill?,
+            bytes,
+            context.least_memory_limit(),
+        ) else {
             context.spill = None;
             return None;
         };
         context.rules.note(Rule::Spill);
-        let block_bytes = match context.rules.settings.stress.spills_early {
-            true => 1,
-            false => {
-                (context.least_memory_limit() / BLOCK_PART).clamp(BLOCK_BYTES[0], BLOCK_BYTES[1])
-            }
-        };
+        if context.rules.settings.stress.spills_early {
+            store.block_bytes = 1;
+        }
+        Some(store)
+    }
+
+    /// The same in a space, for a query with a limit of memory.
+    fn create(
+        operator: &'static str,
+        space: &Arc<SpillSpace>,
+        bytes: usize,
+        memory_bytes_max: usize,
+    ) -> Option<Self> {
         Some(Self {
             operator,
-            file,
-            block_bytes,
+            file: space.create(bytes as u64).ok()?,
+            block_bytes: (memory_bytes_max / BLOCK_PART).clamp(BLOCK_BYTES[0], BLOCK_BYTES[1]),
             shared: Vec::new(),
         })
     }

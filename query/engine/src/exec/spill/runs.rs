@@ -26,12 +26,22 @@ impl RunWriter {
     pub(in crate::exec) fn write(
         &mut self,
         part: &Part,
-        mut rows: &[u32],
+        rows: &[u32],
         store: &mut Store,
         context: &mut Context<'_>,
     ) -> Result<(), QueryError> {
-        codec::note_shared(part, &mut store.shared);
         context.tick(rows.len())?;
+        self.append(part, rows, store)
+    }
+
+    /// The same where the caller checks the limits of the query.
+    pub(super) fn append(
+        &mut self,
+        part: &Part,
+        mut rows: &[u32],
+        store: &mut Store,
+    ) -> Result<(), QueryError> {
+        codec::note_shared(part, &mut store.shared);
         while !rows.is_empty() {
             let (before, fitting) = (
                 self.buffer.len(),
@@ -93,9 +103,14 @@ impl Store {
         block: Block,
         context: &mut Context<'_>,
     ) -> Result<Part, QueryError> {
-        let bytes = self.file.read(block).map_err(|error| self.failure(error))?;
-        let part = codec::decode(&bytes, &self.shared).map_err(|error| self.failure(error))?;
+        let part = self.decoded(block)?;
         context.tick(part.rows.rows)?;
         Ok(part)
+    }
+
+    /// The same where the caller checks the limits of the query.
+    pub(super) fn decoded(&self, block: Block) -> Result<Part, QueryError> {
+        let bytes = self.file.read(block).map_err(|error| self.failure(error))?;
+        codec::decode(&bytes, &self.shared).map_err(|error| self.failure(error))
     }
 }

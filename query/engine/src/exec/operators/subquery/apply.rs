@@ -19,7 +19,9 @@ use crate::exec::growing_vector::with_nulls;
 use crate::exec::live_slots::Live;
 use crate::exec::operators::aggregate::per_row;
 use crate::exec::pipeline::{Flow, Rest, State, push, push_in_parts, run_nested};
+use crate::exec::spill::queue::RowQueue;
 use crate::exec::vector::{Vector, value_bytes};
+use crate::functions::Statement;
 use crate::functions::apoc::running::{self, Runner, Task};
 use crate::functions::{Procedure, Rows};
 use crate::plan::{Expression, Pipeline, Slot, ViewClause};
@@ -351,21 +353,42 @@ pub(crate) fn call_procedure(
     for (row, number) in (0..batch.rows).zip(0u32..) {
         let values: Vec<Value> = arguments.iter().map(|argument| argument.get(row)).collect();
         check_arguments(call.procedure, &values)?;
-        let mut found: Vec<Vec<Value>> = Vec::new();
         if let Some(body) = running::body(&call.procedure.name) {
+            let mut found = RowQueue::new(
+                "CallProcedure",
+                call.yields.len(),
+                context.spill,
+                context.least_memory_limit(),
+            );
             body(
                 &values,
                 &mut Inner(&mut *context, call.clause),
                 &mut |result| {
-                    found.push(result);
-                    Ok(())
+                    let yielded = call
+                        .yields
+                        .iter()
+                        .map(|(column, _)| column_of(&result, (*column).into()));
+                    found.push(yielded).map(drop)
                 },
             )?;
-            if push_results(call, &found, number, &batch, live, context, rest)? == Flow::Stop {
+            let flow = found.drain(|rows| {
+                let column = |at, _| rows.clone().map(|row| column_of(row, at)).collect();
+                push_columns(
+                    call,
+                    (number, rows.len()),
+                    column,
+                    &batch,
+                    live,
+                    context,
+                    rest,
+                )
+            })?;
+            if flow == Flow::Stop {
                 return Ok(Flow::Stop);
             }
             continue;
         }
+        let mut found: Vec<Vec<Value>> = Vec::new();
         let (made, statement, later) = context.call(|functions| {
             functions.columns = columns;
             let (check, mut bytes, mut checked) = (functions.check, 0, 0);
@@ -384,13 +407,15 @@ pub(crate) fn call_procedure(
         for view in made {
             context.add_view(view)?;
         }
-        if let Some((text, given)) = &statement {
-            let task = Task {
-                text,
-                given,
-                may: running::may(&call.procedure.name),
-            };
-            Inner(&mut *context, call.clause).run(&task, &mut |_, _| Ok(()))?;
+        if let Some(Statement { text, runs }) = statement {
+            for given in runs {
+                let task = Task {
+                    text: &text,
+                    given: &given?,
+                    may: running::may(&call.procedure.name),
+                };
+                Inner(&mut *context, call.clause).run(&task, &mut |_, _| Ok(()))?;
+            }
         }
         if call.is_void {
             continue;
@@ -468,18 +493,36 @@ fn push_results(
     context: &mut Context<'_>,
     rest: &mut Rest<'_>,
 ) -> Result<Flow, QueryError> {
-    if found.is_empty() {
+    let column = |_, column| {
+        found
+            .iter()
+            .map(|result| column_of(result, column))
+            .collect()
+    };
+    push_columns(call, (row, found.len()), column, batch, live, context, rest)
+}
+
+fn column_of(result: &[Value], column: usize) -> Value {
+    result.get(column).cloned().unwrap_or_default()
+}
+
+/// The same for a number of results. `values` gives a yielded column by its place among the yielded ones, and among all.
+fn push_columns(
+    call: &ProcedureCall<'_>,
+    (row, count): (u32, usize),
+    values: impl Fn(usize, usize) -> Vec<Value>,
+    batch: &Batch,
+    live: &Live,
+    context: &mut Context<'_>,
+    rest: &mut Rest<'_>,
+) -> Result<Flow, QueryError> {
+    if count == 0 {
         return Ok(Flow::More);
     }
-    context.tick(found.len())?;
-    let mut part = batch.gather(&vec![row; found.len()], live);
-    for (column, slot) in call.yields {
-        let column = usize::from(*column);
-        let values = found
-            .iter()
-            .map(|result| result.get(column).cloned().unwrap_or_default())
-            .collect();
-        part.set(*slot, Vector::from_values(values));
+    context.tick(count)?;
+    let mut part = batch.gather(&vec![row; count], live);
+    for (at, (column, slot)) in call.yields.iter().enumerate() {
+        part.set(*slot, Vector::from_values(values(at, (*column).into())));
     }
     rest.push(context, part)
 }

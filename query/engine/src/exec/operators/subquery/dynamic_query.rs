@@ -135,7 +135,7 @@ impl Runner for Inner<'_, '_> {
         match element {
             ElementId::Node(id) => {
                 transaction.delete_node(writing, id)?;
-                context.deleted_mut().nodes.insert(id);
+                context.deleted_mut().nodes.insert(element);
             }
             ElementId::Relationship(id) => {
                 let ends = transaction.read().ends(id)?;

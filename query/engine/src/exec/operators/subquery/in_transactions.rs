@@ -25,9 +25,9 @@ use crate::exec::live_slots::Live;
 use crate::exec::pipeline::{Flow, Rest, State, run_nested, states_of};
 use crate::exec::row_buffer::Held;
 use crate::exec::vector::Vector;
-use crate::plan::operator::{InTransactions, Operator};
+use crate::plan::Access;
+use crate::plan::operator::InTransactions;
 use crate::plan::slots::pipeline_slots;
-use crate::plan::{Access, Expression, Pipeline};
 
 /// How many rows go into one transaction if the query does not say.
 const ROWS_DEFAULT: usize = 1000;
@@ -137,18 +137,7 @@ impl TransactionsState {
     ) -> Result<Flow, QueryError> {
         let Held { rows, charged } = std::mem::take(&mut self.buffer);
         context.check_limits()?;
-        let outcome = if self.is_broken {
-            None
-        } else {
-            // What nobody can ask for is not kept, or memory would grow with all that is deleted.
-            let is_unread = live.is_empty() && only_deletes(&call.inner);
-            let known = is_unread.then(|| std::mem::take(&mut context.views.deleted));
-            let outcome = self.commit(call, &rows, live, context);
-            if let Some(known) = known {
-                context.views.deleted = known;
-            }
-            Some(outcome)
-        };
+        let outcome = (!self.is_broken).then(|| self.commit(call, &rows, live, context));
         let before = context.views.reads[0].clone();
         let (mut found, status) = match outcome {
             Some(Ok((found, committed))) => {
@@ -241,7 +230,7 @@ impl TransactionsState {
                 }
                 done
             });
-            match done.map_err(QueryError::from) {
+            match done.map_err(|error| context.limits.why_stopped(error)) {
                 Ok(committed) => {
                     note(context, committed, &counters);
                     resumed?;
@@ -322,17 +311,6 @@ impl TransactionsState {
         }
         Ok(results)
     }
-}
-
-/// Whether a subquery deletes what it is given, and reads nothing of it.
-fn only_deletes(inner: &Pipeline) -> bool {
-    let is_variable = |expression: &Expression| matches!(expression, Expression::Slot(_));
-    inner.steps.iter().all(|step| match &step.operator {
-        Operator::Argument => true,
-        Operator::Project(items) => items.iter().all(|(_, item)| is_variable(item)),
-        Operator::Delete { expressions, .. } => expressions.iter().all(is_variable),
-        _ => false,
-    })
 }
 
 fn rows_of(call: &InTransactions, context: &mut Context<'_>) -> Result<usize, QueryError> {
@@ -416,7 +394,7 @@ fn note(context: &mut Context<'_>, committed: Committed, counters: &Counters) {
     }
 }
 
-/// Whether the query may go on behind an error: a wrong value, too long a value, too large a transaction
+/// Whether the query may go on behind an error: a wrong value, too long a value
 /// or a write conflict, but not a limit of the query, a failing store, a member that does not lead
 /// any more or a commit of unknown outcome.
 fn is_recoverable(error: &QueryError) -> bool {
@@ -427,7 +405,6 @@ fn is_recoverable(error: &QueryError) -> bool {
             error,
             GraphError::IndexedValueTooLong { .. }
                 | GraphError::Encode(_)
-                | GraphError::TransactionTooLarge { .. }
                 | GraphError::TooManyTerms { .. }
         ),
         _ => false,

@@ -581,13 +581,14 @@ pub(crate) fn delete_node(
         context.tick(relationships.len())?;
         for relationship in relationships {
             delete_relationship(relationship, clause, context)?;
+            context.charge_changes("Delete")?;
         }
     }
     let is_for_good = writing.valid.is_none();
     transaction.delete_node(writing, id)?;
     context.counters.nodes_deleted += 1;
     if is_for_good || !transaction.read().node_exists(id)? {
-        context.deleted_mut().nodes.insert(id);
+        context.deleted_mut().nodes.insert(id.into());
     }
     Ok(())
 }
