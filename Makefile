@@ -315,6 +315,10 @@ soak-psi: bench-programs #> Private lookups of ten tenants for MINUTES, then ove
 siege: setup #> Bad clients against a server, a hundred times as long as in the tests (SIEGE changes that)
 	SIEGE=$${SIEGE:-100} $(CARGO) test --release -p retrograph-cli --test cli bounds:: -- --nocapture
 
+.PHONY: large
+large: setup #> One statement each creates, updates and deletes ELEMENTS elements (20 million) within 512 MiB, and is reverted
+	ELEMENTS=$${ELEMENTS:-20000000} $(CARGO) test --release -p retrograph-cli --test cli large:: -- --ignored --nocapture
+
 check-data: build #> Check answers on real data under DATA_DIR against scripts (GIT_REPO=path adds a history)
 	python3 scripts/check_real_data.py --binary $(TARGET)/release/retrograph --data "$(DATA_DIR)" \
 		$(if $(GIT_REPO),--git $(GIT_REPO))

@@ -32,6 +32,8 @@ pub enum JobKind {
     Adapter,
     /// Work of the server, such as a backup. [`Job::id`] begins with the name of its kind.
     Server,
+    /// A large transaction that is staged on disk.
+    Staging,
 }
 
 /// How far a job is.
@@ -97,6 +99,7 @@ impl From<v1::Job> for Job {
             v1::JobKind::Verification => JobKind::Verification,
             v1::JobKind::Adapter => JobKind::Adapter,
             v1::JobKind::Server => JobKind::Server,
+            v1::JobKind::Staging => JobKind::Staging,
             v1::JobKind::Unspecified => JobKind::Unknown,
         };
         let state = match job.state() {
@@ -186,6 +189,7 @@ impl Jobs {
             JobKind::Verification => v1::JobKind::Verification,
             JobKind::Adapter => v1::JobKind::Adapter,
             JobKind::Server => v1::JobKind::Server,
+            JobKind::Staging => v1::JobKind::Staging,
             JobKind::Unknown => v1::JobKind::Unspecified,
         });
         let message = v1::ListJobsRequest {

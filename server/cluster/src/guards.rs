@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use retrograph_errors::chain;
 use retrograph_raft::{MemberId, Peer};
+use retrograph_server::StagedJob;
 
 use crate::{Cluster, DIGEST_TIME, SYSTEM, topic};
 
@@ -52,6 +53,13 @@ impl Cluster {
             .filter(|heard| heard.is_up)
             .flat_map(|heard| heard.status.imports.clone())
             .collect())
+    }
+
+    /// The staged transactions that the other members have last told of.
+    pub(crate) fn staged_elsewhere(&self) -> Vec<StagedJob> {
+        let heard = self.heard.lock();
+        let up = heard.values().filter(|heard| heard.is_up);
+        up.flat_map(|heard| heard.status.staged.clone()).collect()
     }
 
     /// The voters of each graph, as this member or one that is up knows them.

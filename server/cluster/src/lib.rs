@@ -19,7 +19,7 @@ use retrograph_identity::Authenticator;
 use retrograph_members::{AskError, MemberNetwork, MemberStream, Receive};
 use retrograph_raft::{GroupId, MemberId, Peer, Progress, Stamp, explain};
 use retrograph_runtime::Task;
-use retrograph_server::{Database, Disk, Leader};
+use retrograph_server::{Database, Disk, Leader, StagedJob};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -201,6 +201,9 @@ struct Status {
     /// The imports that it runs, by their ids, and whether each is cancelled.
     #[serde(default)]
     imports: BTreeMap<String, bool>,
+    /// The transactions that are staged there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    staged: Vec<StagedJob>,
     /// How full the disk of its data directory is.
     #[serde(default)]
     disk_used_percent: Option<u64>,
@@ -311,6 +314,13 @@ impl Cluster {
         cluster.database.ask_for_imports_by(move || {
             let cluster = importing.upgrade().ok_or("this member is stopping")?;
             cluster.imports_elsewhere()
+        });
+        let staging = Weak::clone(&cluster.this);
+        cluster.database.hear_of_staged_jobs_by(move || {
+            staging
+                .upgrade()
+                .map(|it| it.staged_elsewhere())
+                .unwrap_or_default()
         });
         let hearing = Weak::clone(&cluster.this);
         cluster.database.ask_levels_by(move |level| {
@@ -465,6 +475,7 @@ impl Cluster {
             is_out_of_touch: self.database.is_out_of_touch(),
             silent,
             imports: self.database.running_imports(),
+            staged: self.database.staged_jobs(),
             archive: self.archive(),
             disk_used_percent: self.database.disk().map(Disk::used_percent),
             voters: voters

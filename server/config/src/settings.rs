@@ -154,10 +154,13 @@ settings! {
         /// The memory that one query may take, if the limits of its user, its tenant and the server leave it that much.
         /// Commands that open the data directory themselves heed the variable too.
         memory_bytes_max: Bytes = "1GiB", from "1MiB" to "1024TiB";
-        /// The disk space that all queries together may take for sorts, aggregations and hash joins that exceed their memory.
+        /// The disk space that all queries together may take for sorts, aggregations, hash joins and changes that exceed their memory.
         /// They never take more than half of the free space. 0: such a query fails. Commands that open the data directory
         /// themselves heed the variable too.
         spill_bytes_max: Bytes = "64GiB", from "0" to "1024TiB";
+        /// The memory from which on the changes of a transaction are staged on disk. They are staged earlier if they take an eighth of
+        /// the query's memory. Commands that open the data directory themselves heed the variable too.
+        staging_bytes: Bytes = "64MiB", from "0" to "1024TiB";
         /// The optimiser rules that are switched off, separated by commas, or `all`. Queries give the same rows without
         /// them, but more slowly. Commands that open the data directory themselves heed the variable too.
         disabled_rules: Option<String>;

@@ -18,6 +18,9 @@ pub(crate) fn limit_queries(database: &Database, settings: &Engine) -> Result<()
     database
         .engine()
         .limit_memory(settings.memory_bytes_max.size());
+    database
+        .staging()
+        .set_threshold(settings.staging_bytes.size());
     if let Some(space) = database.engine().spill_space() {
         space.limit(settings.spill_bytes_max.size() as u64);
     }

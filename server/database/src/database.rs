@@ -17,7 +17,7 @@ use retrograph_graph::clock::{Clock, MachineClock};
 use retrograph_graph::graph::Freeze;
 use retrograph_graph::incarnation::{Kept, Wanted};
 use retrograph_graph::kv::RocksOptions;
-use retrograph_graph::{Graph, GraphOptions, GraphRead, PageCacheOptions};
+use retrograph_graph::{Graph, GraphOptions, GraphRead, PageCacheOptions, Staging};
 use retrograph_raft::{DriverOptions, GroupId, LogOptions, LogStore, MemberId};
 use retrograph_runtime::{Task, Tasks};
 
@@ -140,6 +140,7 @@ pub struct Database {
     pub(crate) archiving: Archiving,
     pub(crate) cold: Arc<ColdAccess>,
     pub(crate) keyring: Arc<MemberKeyring>,
+    staging: Arc<Staging>,
     pub(crate) repositories: OnceLock<Weak<dyn Repositories>>,
     list: Arc<Latest<GraphList>>,
     pub(crate) holders: Latest<Holders>,
@@ -288,6 +289,13 @@ impl Database {
             directory.path(),
             directory.is_read_only(),
         ));
+        // A read-only directory has no room for temporary files.
+        let spill_directory = match directory.is_read_only() {
+            true => std::env::temp_dir(),
+            false => directory.path().to_owned(),
+        };
+        let spill = SpillSpace::new(spill_directory, SPILL_BYTES_MAX);
+        let staging = Staging::new(Arc::clone(&spill));
         let opening = Opening {
             directory: &directory,
             log: &log,
@@ -300,6 +308,7 @@ impl Database {
             archiving: &archiving,
             cold: &cold,
             keyring: &keyring,
+            staging: &staging,
             freeze: None,
             is_loading: false,
             incarnation_entry: due.remove(&SYSTEM_GROUP),
@@ -326,13 +335,7 @@ impl Database {
             clock: engine_clock,
             ..EngineSettings::default()
         });
-        // A read-only directory has no room for temporary files.
-        let spill_directory = if directory.is_read_only() {
-            std::env::temp_dir()
-        } else {
-            directory.path().to_owned()
-        };
-        engine.spill_to(SpillSpace::new(spill_directory, SPILL_BYTES_MAX));
+        engine.spill_to(spill);
         let (default_graph, list) = (
             DefaultGraph::default(),
             Arc::new(Latest::new(GraphList::read)),
@@ -380,6 +383,7 @@ impl Database {
             archiving,
             cold,
             keyring,
+            staging,
             repositories: OnceLock::new(),
             list,
             holders: Latest::new(Holders::read),
@@ -416,6 +420,12 @@ impl Database {
     /// As [`Self::open`].
     pub fn check(path: &Path) -> Result<(), DatabaseError> {
         Ok(DataDir::check(path)?)
+    }
+
+    /// Where the transactions of all graphs are staged.
+    #[must_use]
+    pub fn staging(&self) -> &Staging {
+        &self.staging
     }
 
     /// The id of this member. A database that belongs to no cluster has the id that it keeps after founding one.
@@ -625,6 +635,7 @@ impl Database {
             archiving: &self.archiving,
             cold: &self.cold,
             keyring: &self.keyring,
+            staging: &self.staging,
             freeze: Some(self.freeze_of(id)),
             is_loading,
             incarnation_entry: self.due.lock().get(&id).copied(),
@@ -677,6 +688,7 @@ struct Opening<'a> {
     archiving: &'a Archiving,
     cold: &'a Arc<ColdAccess>,
     keyring: &'a Arc<MemberKeyring>,
+    staging: &'a Arc<Staging>,
     freeze: Option<Freeze>,
     is_loading: bool,
     incarnation_entry: Option<Wanted>,
@@ -723,6 +735,7 @@ impl Opening<'_> {
             // The keyring reads `system`, which therefore cannot need it.
             subject_keys: (id != SYSTEM_GROUP).then(|| Arc::clone(self.keyring) as _),
             freeze: self.freeze.clone(),
+            staging: Some(Arc::clone(self.staging)),
             ..GraphOptions::default()
         };
         let graph = Arc::new(Graph::open(store, options).map_err(unusable)?);

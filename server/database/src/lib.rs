@@ -86,7 +86,7 @@ pub use health::Trouble;
 pub use holds::HoldInfo;
 pub use jobs::{
     CancelJob, DurableJob, JobCounter, JobKind, JobProgress, JobStart, JobState, JobStep,
-    RunningImport, RunningJob, kinds as job_kinds,
+    RunningImport, RunningJob, StagedJob, kinds as job_kinds,
 };
 pub use keyring::{
     KEYRING_FILE, KeyringError, MemberKeyring, generation_domain, move_keyring, restore_keyring,

@@ -3472,6 +3472,8 @@ pub enum JobKind {
     Adapter = 7,
     /// Work of the server, such as a backup. The id begins with the name of its kind.
     Server = 8,
+    /// A large transaction that is staged on disk.
+    Staging = 9,
 }
 impl JobKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3489,6 +3491,7 @@ impl JobKind {
             Self::Verification => "JOB_KIND_VERIFICATION",
             Self::Adapter => "JOB_KIND_ADAPTER",
             Self::Server => "JOB_KIND_SERVER",
+            Self::Staging => "JOB_KIND_STAGING",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3503,6 +3506,7 @@ impl JobKind {
             "JOB_KIND_VERIFICATION" => Some(Self::Verification),
             "JOB_KIND_ADAPTER" => Some(Self::Adapter),
             "JOB_KIND_SERVER" => Some(Self::Server),
+            "JOB_KIND_STAGING" => Some(Self::Staging),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ mod custody;
 mod delegated;
 mod history;
 mod imports;
+mod large;
 mod leaders;
 mod outcomes;
 mod policies;

@@ -51,7 +51,7 @@ fn failure(code: ErrorCode, message: String) -> QueryError {
     RuntimeError::argument(message).with_code(code).into()
 }
 
-fn not_found(id: &str) -> QueryError {
+pub(super) fn not_found(id: &str) -> QueryError {
     failure(
         ErrorCode::JobNotFound,
         format!("there is no job `{id:.300}` that you may see"),
@@ -86,6 +86,9 @@ fn cancel(database: &Database, context: &CallContext<'_>, id: &str) -> Result<()
     }
     if kind == kinds::IMPORT {
         return database.cancel_import(context, &database.import_id(graph, name));
+    }
+    if kind == kinds::STAGING {
+        return database.cancel_staged(context, id, name);
     }
     let step = cancel_in_graph(database, context, (kind, name))?;
     step.map(drop).ok_or_else(|| not_found(id))

@@ -12,11 +12,13 @@ pub const VERIFICATION: &str = "verification";
 pub const INDEX: &str = "index";
 /// A client runs an adapter.
 pub const ADAPTER: &str = "adapter";
+/// The server stages and commits a large transaction.
+pub const STAGING: &str = "staging";
 
 /// The kinds that state their steps in the ledger of their graph.
 pub(super) const STATED_IN_GRAPH: [&str; 5] = [EXPORT, QUERY, VERIFICATION, INDEX, ADAPTER];
 
 /// Whether the jobs of a kind belong to a graph.
 pub(super) fn is_of_graph(kind: &str) -> bool {
-    kind == IMPORT || STATED_IN_GRAPH.contains(&kind)
+    kind == IMPORT || kind == STAGING || STATED_IN_GRAPH.contains(&kind)
 }

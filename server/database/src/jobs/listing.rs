@@ -16,6 +16,7 @@ use super::cancellation::requested_by;
 use super::kinds;
 use super::procedures::sees;
 use super::progress::JobProgress;
+use super::staged::StagedJob;
 use super::step::JobState;
 use crate::database::{Database, SYSTEM};
 use crate::procedures::text;
@@ -101,6 +102,26 @@ impl Listed {
             total: last.total,
             last_version: None,
             remark: last.remark,
+        }
+    }
+
+    fn staged(job: StagedJob, graph: &str) -> Self {
+        Self {
+            kind: kinds::STAGING.to_owned(),
+            graph: graph.to_owned(),
+            present_graph: Some(graph.to_owned()),
+            name: job.name(),
+            state: "running",
+            subject: job.phase,
+            actor: job.actor,
+            member: Some(job.member),
+            started: Some(SystemTime(job.started)),
+            percent: job
+                .total
+                .map(|total| 100.0 * job.done as f64 / total as f64),
+            done: Some(job.done),
+            total: job.total,
+            ..Self::default()
         }
     }
 
@@ -243,6 +264,17 @@ impl Query<'_, '_> {
         }
         if self.wants_kind(kinds::IMPORT) && may_read(self.context, true).is_ok() {
             jobs.extend(self.imports(&graph, name)?);
+        }
+        if self.wants_kind(kinds::STAGING) {
+            let staged = self
+                .database
+                .staged_jobs_of(&graph, self.context)
+                .into_iter();
+            jobs.extend(
+                staged
+                    .filter(|job| self.wants_name(&job.name()))
+                    .map(|job| Listed::staged(job, name)),
+            );
         }
         Ok(jobs)
     }

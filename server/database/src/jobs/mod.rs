@@ -19,11 +19,12 @@ mod procedures;
 mod progress;
 mod recorder;
 mod running;
+mod staged;
 mod step;
 mod verification;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::{Mutex, RwLock};
 
@@ -32,6 +33,7 @@ pub use durable::{CancelJob, DurableJob};
 pub use imports::RunningImport;
 pub use progress::JobProgress;
 pub use running::{JobCounter, JobKind, JobStart, RunningJob};
+pub use staged::StagedJob;
 pub use step::{JobState, JobStep};
 
 use crate::database::Database;
@@ -43,6 +45,7 @@ pub(crate) struct Jobs {
     kinds: RwLock<BTreeMap<&'static str, Option<Arc<CancelJob>>>>,
     running: Arc<running::Running>,
     imports: imports::Imports,
+    staged_elsewhere: OnceLock<Box<staged::Heard>>,
     /// Held while a step is compared with the last one and stated.
     stepping: Mutex<()>,
 }

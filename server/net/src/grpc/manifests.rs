@@ -78,7 +78,7 @@ impl Followed {
     fn next(&mut self, api: &Api) -> Result<(Vec<Part>, bool), Status> {
         let id = JobId::parse(&self.id)?;
         let procedure = match id.kind {
-            JobKind::Transaction => return Err(not_found(&self.id)),
+            JobKind::Transaction | JobKind::Staging => return Err(not_found(&self.id)),
             JobKind::Server => "job.manifest",
             _ => "graph.manifest",
         };

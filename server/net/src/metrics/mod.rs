@@ -277,9 +277,21 @@ fn write_storage(out: &mut Exposition, database: &Database) {
             "How long these took, all together.",
             log.synced_micros as f64 / 1e6,
         ),
+        (
+            "retrograph_staged_transactions_total",
+            "Transactions that this server has sent ahead of their commit.",
+            database.staging().sent() as f64,
+        ),
     ] {
         out.single(name, Kind::Counter, help, value);
     }
+    let spilled = database.staging().space().bytes() as f64;
+    out.single(
+        "retrograph_spill_bytes",
+        Kind::Gauge,
+        "Temporary files of queries and staged transactions.",
+        spilled,
+    );
     for (name, help, value) in [
         (
             "retrograph_block_cache_bytes",

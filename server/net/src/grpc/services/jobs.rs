@@ -29,7 +29,7 @@ const LIST: &str = "CALL job.list($kinds, $name) \
     YIELD id, kind, graph, state, subject, user, started, percent, steps, lastVersion, error, member";
 
 /// The kinds that have names of their own. All other names are those of [`JobKind::Server`].
-const KINDS: [(JobKind, &str); 7] = [
+const KINDS: [(JobKind, &str); 8] = [
     (JobKind::Transaction, "transaction"),
     (JobKind::IndexBuild, job_kinds::INDEX),
     (JobKind::Import, job_kinds::IMPORT),
@@ -37,6 +37,7 @@ const KINDS: [(JobKind, &str); 7] = [
     (JobKind::Query, job_kinds::QUERY),
     (JobKind::Verification, job_kinds::VERIFICATION),
     (JobKind::Adapter, job_kinds::ADAPTER),
+    (JobKind::Staging, job_kinds::STAGING),
 ];
 
 fn kind_named(name: &str) -> JobKind {
