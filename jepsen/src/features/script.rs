@@ -3,6 +3,7 @@
 //! ```text
 //! members 3
 //! spread 1
+//! staged 1
 //! cut-link 2841
 //! revoke 977
 //! ```
@@ -109,12 +110,14 @@ pub struct Script {
     pub(super) members: usize,
     /// Whether the members spread the leaders of graphs.
     pub(super) is_spread: bool,
+    /// Whether the members stage every transaction.
+    pub(super) is_staged: bool,
     pub(super) steps: Vec<Step>,
 }
 
 impl Script {
     /// The script of a seed, which has every operation. Seeds take turns: one server, a cluster with spread leaders, and a cluster
-    /// with one leader.
+    /// with one leader. Even seeds stage every transaction.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
@@ -133,6 +136,7 @@ impl Script {
         Self {
             members: if seed.is_multiple_of(3) { 1 } else { 3 },
             is_spread: seed % 3 == 1,
+            is_staged: seed.is_multiple_of(2),
             steps: all
                 .into_iter()
                 .chain(faults)
@@ -177,6 +181,9 @@ impl fmt::Display for Script {
         if self.is_spread {
             writeln!(f, "spread 1")?;
         }
+        if self.is_staged {
+            writeln!(f, "staged 1")?;
+        }
         self.steps.iter().try_for_each(|step| writeln!(f, "{step}"))
     }
 }
@@ -188,6 +195,7 @@ impl FromStr for Script {
         let mut script = Self {
             members: 3,
             is_spread: false,
+            is_staged: false,
             steps: Vec::new(),
         };
         for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -199,6 +207,7 @@ impl FromStr for Script {
             {
                 ("members", count) => script.members = usize::from(count),
                 ("spread", number) => script.is_spread = number > 0,
+                ("staged", number) => script.is_staged = number > 0,
                 (name, number) => {
                     let operation = Operation::from_str(name, false)
                         .map_err(|_| anyhow!("there is no operation `{name}`"))?;

@@ -101,6 +101,8 @@ pub(super) struct Site {
     pub members: Vec<Member>,
     /// Whether the members spread the leaders of graphs.
     pub is_spread: bool,
+    /// Whether they stage every transaction.
+    is_staged: bool,
     links: Arc<Links>,
     /// That of the commands.
     preload: Preload,
@@ -122,6 +124,7 @@ impl Site {
                 .with_context(|| format!("there is no {}", trial.program.display()))?,
             members: Vec::new(),
             is_spread: script.is_spread,
+            is_staged: script.is_staged,
             links: Arc::default(),
             preload: Preload::new(&folder)?,
             ahead: AtomicI64::new(0),
@@ -222,6 +225,7 @@ impl Site {
                 &format!("--cluster-balance-leaders={}", self.is_spread),
             ]);
         }
+        command.args(self.is_staged.then_some("--engine-staging-bytes=0"));
         command.args([
             "--backup-repository",
             &self.store("repository"),
