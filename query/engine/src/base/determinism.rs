@@ -45,16 +45,16 @@ pub struct Drawn {
     spend: Option<SpendSlot>,
     /// What procedures have remarked on the run.
     remarks: Mutex<Vec<Diagnostic>>,
+    /// Whether the revocations have removed anything, if there were any.
+    has_revoked: Mutex<Option<bool>>,
 }
 
 impl Drawn {
     /// For a run that may draw on a privacy budget, if it has a slot for the record.
     pub(crate) fn new(spend: Option<SpendSlot>) -> Self {
-        let sources = AtomicU8::new(0);
         Self {
-            sources,
             spend,
-            remarks: Mutex::default(),
+            ..Self::default()
         }
     }
 
@@ -66,7 +66,17 @@ impl Drawn {
         }
     }
 
+    /// Notes whether a revocation has removed anything. One statement can make several, and warns only if none has.
+    pub fn revoked(&self, has_removed: bool) {
+        *self.has_revoked.lock().get_or_insert(false) |= has_removed;
+    }
+
     pub(crate) fn take_remarks(&self) -> Vec<Diagnostic> {
+        // The caller may take a right for gone that was granted in other words.
+        if self.has_revoked.lock().take() == Some(false) {
+            let text = "nothing was revoked, because no role or privilege is granted in exactly these terms; see SHOW USERS and SHOW PRIVILEGES";
+            self.remark(Detail::NothingRevoked, text.to_owned());
+        }
         std::mem::take(&mut self.remarks.lock())
     }
 
@@ -101,6 +111,7 @@ impl Clone for Drawn {
             sources: AtomicU8::new(self.sources.load(Ordering::Relaxed)),
             spend: self.spend.clone(),
             remarks: Mutex::default(),
+            has_revoked: Mutex::default(),
         }
     }
 }

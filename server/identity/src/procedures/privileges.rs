@@ -71,7 +71,7 @@ pub(super) fn entries() -> Vec<Entry> {
     ]
 }
 
-/// Runs a revocation, and warns if it has changed nothing. Its caller may take a right for gone that was granted in other words.
+/// Runs a revocation, and tells the statement whether it has changed anything.
 pub(super) fn revoking(
     call: &Call<'_, '_>,
     revoke: impl FnOnce() -> Result<(), QueryError>,
@@ -79,12 +79,7 @@ pub(super) fn revoking(
     let system = call.directory.database().system_graph();
     let before = system.latest();
     revoke()?;
-    if system.latest() == before {
-        let text = "nothing was revoked, because no role or privilege is granted in exactly these terms; see SHOW USERS and SHOW PRIVILEGES";
-        call.context
-            .drawn
-            .remark(Detail::NothingRevoked, text.to_owned());
-    }
+    call.context.drawn.revoked(system.latest() != before);
     Ok(())
 }
 
