@@ -200,10 +200,6 @@ fn values_and_results_beyond_all_bounds_fail_alone() {
         ),
         // Changes.
         ("UNWIND range(1, 1000000) AS n CREATE (:A:B:C)", "Create"),
-        (
-            "MATCH (n:N) SET n.texts = [x IN range(1, 10000) | n.text]",
-            "IN TRANSACTIONS",
-        ),
     ] {
         let (code, message) = fails(&mut client, text);
         let is_of_memory = [OWN, SHARED].contains(&&*code);
@@ -216,6 +212,14 @@ fn values_and_results_beyond_all_bounds_fail_alone() {
             [[Value::Int(1)]]
         );
     }
+    let (_, message) = fails(
+        &mut client,
+        "MATCH (n:N) SET n.texts = [x IN range(1, 10000) | n.text]",
+    );
+    assert!(
+        message.contains("is larger than 67108864 bytes"),
+        "{message}"
+    );
     // The same over gRPC.
     for text in [
         "MATCH (n:N) RETURN [x IN range(1, 10000) | n.text] AS texts",

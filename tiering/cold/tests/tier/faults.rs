@@ -155,6 +155,7 @@ fn rows_stay_hot_until_all_files_are_written_and_leftovers_are_deleted() {
     assert!(matches!(stopped, Err(TierError::Stopped)));
     // A file in place of a folder makes the last write before the entry fail.
     let obstacle = tiered.folder.path().join("cold/holders");
+    fs::remove_dir(&obstacle).unwrap();
     fs::write(&obstacle, b"").unwrap();
     assert!(matches!(
         tiered.try_to_move(Version(3)),
