@@ -23,9 +23,7 @@ impl ReplicatedGroup {
         };
         let wait = self.raft.wait(Some(self.options.patience));
         let applied = wait.applied_index_at_least(index.0.checked_sub(1), "what is to be read");
-        applied.await.map_err(|error| ReadError::Unconfirmed {
-            reason: error.to_string(),
-        })?;
+        applied.await.map_err(|_| ReadError::Behind)?;
         Ok(index)
     }
 
@@ -61,6 +59,11 @@ pub enum ReadError {
     /// Nobody is known to lead.
     #[error("the group has no leader now")]
     NoLeader,
+    /// This member has not got or not applied the entries in time.
+    #[error(
+        "this member has not applied all that was committed yet; it may be applying a large transaction"
+    )]
+    Behind,
     /// The leader did not answer, or no majority follows it.
     #[error("nobody confirms what was acknowledged: {reason}")]
     Unconfirmed {
