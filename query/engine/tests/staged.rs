@@ -178,3 +178,36 @@ fn a_large_change_gets_through_while_small_ones_change_what_it_reads() {
         3 * 6000 + small as i64
     );
 }
+
+#[test]
+fn the_file_grows_no_faster_than_the_writes_to_the_same_elements() {
+    let merges = "UNWIND range(1, $passes * 600) AS i MERGE (n:N {id: i % 600}) SET n.count = coalesce(n.count, 0) + 1";
+    let passes = "UNWIND range(1, $passes) AS i MATCH (n:N) SET n.count = coalesce(n.count, 0) + 1";
+    for text in [merges, passes] {
+        let [few, many] = [4, 40].map(|passes| {
+            let site = Site::new(Some(MEMORY));
+            site.staging.set_threshold(32 << 10);
+            site.run("UNWIND range(0, 599) AS id CREATE (:N {id: id})")
+                .unwrap();
+            let transaction = site
+                .engine
+                .begin(&site.graph, site.options.clone())
+                .unwrap();
+            let parameters = Parameters::from([("passes".to_owned(), Value::Int(passes))]);
+            site.engine
+                .run_in(
+                    &transaction,
+                    text,
+                    &parameters,
+                    &site.options,
+                    &mut Collected::default(),
+                )
+                .unwrap();
+            let bytes = site.staging.space().bytes();
+            transaction.commit().unwrap();
+            assert_eq!(site.count("MATCH (n:N) RETURN sum(n.count)"), passes * 600);
+            bytes
+        });
+        assert!(few > 0 && many < 25 * few, "{text}: {few}, {many}");
+    }
+}

@@ -111,7 +111,11 @@ impl Listed {
             graph: graph.to_owned(),
             present_graph: Some(graph.to_owned()),
             name: job.name(),
-            state: "running",
+            state: if job.is_cancelled {
+                "ending"
+            } else {
+                "running"
+            },
             subject: job.phase,
             actor: job.actor,
             member: Some(job.member),

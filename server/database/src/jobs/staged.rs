@@ -27,6 +27,7 @@ pub struct StagedJob {
     pub(super) phase: String,
     pub(super) done: u64,
     pub(super) total: Option<u64>,
+    pub(super) is_cancelled: bool,
 }
 
 impl StagedJob {
@@ -58,6 +59,7 @@ impl Database {
                     .to_owned(),
                     done: it.done,
                     total: (it.total > 0).then_some(it.total),
+                    is_cancelled: it.is_cancelled,
                 }
             }));
         }

@@ -4,7 +4,7 @@
 //! ([`overlay`](super::overlay)). Its commit sends the effects to all members before it takes a version ([`crate::log::stage`]).
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use retrograph_spill::SpillSpace;
@@ -92,13 +92,14 @@ pub struct StagingStatus {
     pub done: u64,
     /// How many steps the phase has; 0 if that is not known.
     pub total: u64,
+    /// Whether it has been cancelled. It fails at its next step.
+    pub is_cancelled: bool,
 }
 
 /// The state that a staged transaction shares with its graph.
 pub(crate) struct Progress {
     pub number: u64,
     status: Mutex<StagingStatus>,
-    is_cancelled: AtomicBool,
 }
 
 impl Progress {
@@ -113,7 +114,7 @@ impl Progress {
 
     /// Fails if the transaction has been cancelled, or its caller has given up.
     pub fn check(&self, is_over: IsOver<'_>) -> Result<()> {
-        if self.is_cancelled.load(Ordering::Relaxed) {
+        if self.status.lock().is_cancelled {
             return Err(GraphError::StagingCancelled);
         }
         match is_over() {
@@ -149,7 +150,7 @@ impl Graph {
             .iter()
             .filter(|it| it.number == number)
         {
-            progress.is_cancelled.store(true, Ordering::Relaxed);
+            progress.status.lock().is_cancelled = true;
         }
     }
 }
@@ -166,11 +167,11 @@ impl TransactionState {
                 phase: StagingPhase::Writing,
                 done: 0,
                 total: 0,
+                is_cancelled: false,
             };
             let progress = Arc::new(Progress {
                 number,
                 status: Mutex::new(status),
-                is_cancelled: AtomicBool::new(false),
             });
             let mut staged = self.graph.staged.lock();
             staged.retain(|other| other.strong_count() > 0);

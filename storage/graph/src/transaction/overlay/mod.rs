@@ -441,15 +441,17 @@ impl Overlay {
             self.lost_labels.extend(lost);
         }
         // A state nobody can see any more need not be kept; the new one is noted in its place.
+        // A state that replaced a staged one would have no place in the journal.
+        let replaceable = self.marked.max(self.journal_start);
         let (gone, new) = match written.states.as_mut_slice() {
-            [.., last] if last.sequence == sequence && last.noted >= self.marked => {
+            [.., last] if last.sequence == sequence && last.noted >= replaceable => {
                 own.noted = last.noted;
                 (Some(std::mem::replace(last, own)), 1)
             }
             [.., before, last]
                 if before.sequence >= self.settled.0
                     && last.sequence < self.settled.1
-                    && before.noted >= self.marked =>
+                    && before.noted >= replaceable =>
             {
                 own.noted = last.noted;
                 last.noted = before.noted;

@@ -202,8 +202,9 @@ impl Overlay {
         }
         self.journal_start += self.journal.len();
         self.journal.clear();
-        // A state that replaced a staged one would have no place in the journal.
-        self.marked = self.journal_start;
+        for written in self.elements.values_mut() {
+            written.drop_unseen(self.marked, self.settled);
+        }
         let mut elements = Vec::from_iter(self.elements.iter().filter(|(_, it)| it.has_state()));
         elements.sort_unstable_by_key(|(element, _)| **element);
         for &(&element, written) in &elements {

@@ -145,6 +145,19 @@ impl Written {
         }
     }
 
+    /// Drops the states from a place of the journal on that no read can see any more. No read is bound between the `settled`
+    /// sequences. Without this, an element that is written between all stagings would grow with each of them.
+    pub(super) fn drop_unseen(&mut self, marked: usize, settled: (Sequence, Sequence)) {
+        for at in (1..self.states.len()).rev() {
+            let (own, next) = (&self.states[at - 1], self.states[at].sequence);
+            if own.noted >= marked
+                && (own.sequence == next || own.sequence >= settled.0 && next < settled.1)
+            {
+                self.states.remove(at - 1);
+            }
+        }
+    }
+
     /// Whether the transaction has given it a state of its own. One whose change came to nothing has none.
     pub fn has_state(&self) -> bool {
         !self.states.is_empty()
