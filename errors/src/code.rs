@@ -242,7 +242,7 @@ errors! {
     BookmarkAhead = "BOOKMARK_AHEAD", TransientError.Transaction.BookmarkTimeout, UNEXPECTED, Unavailable, Safe,
         "Try again when the graph has got there.";
 
-    /// The query exceeds its own memory limit or an entire memory budget, or there is no room on disk for its rows or changes.
+    /// The query exceeds its own memory limit or an entire memory budget, or a limit of its temporary files.
     OutOfMemory = "OUT_OF_MEMORY", ClientError.General.TransactionOutOfMemoryError, UNEXPECTED, ResourceExhausted, Never,
         "Let the query hold fewer rows, use `CALL { … } IN TRANSACTIONS`, or raise the limit.";
     /// Others leave too little of the memory that the user, the tenant or the server may use.

@@ -99,7 +99,6 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         | GraphError::TooManyProperties { .. } => ErrorCode::ArgumentError,
         GraphError::TransactionTooLarge { .. }
         | GraphError::TooManyTerms { .. }
-        | GraphError::Staging(_)
         | GraphError::StagingHeldBack { .. } => ErrorCode::OutOfMemory,
         GraphError::StagingCancelled | GraphError::Interrupted => ErrorCode::Terminated,
         GraphError::SchemaExists { .. } | GraphError::IndexInTheWay { .. } => {
@@ -113,7 +112,9 @@ pub const fn of_graph(error: &GraphError) -> ErrorCode {
         GraphError::Suppressed => ErrorCode::ConstraintViolated,
         GraphError::Encode(_) => ErrorCode::TypeError,
         GraphError::NotLeading { .. } => ErrorCode::NotLeading,
-        GraphError::Store(StoreError::Cold(ColdError::Unreachable { .. })) => {
+        // Others give their temporary files back, and a disk gets room again.
+        GraphError::Staging(_)
+        | GraphError::Store(StoreError::Cold(ColdError::Unreachable { .. })) => {
             ErrorCode::Unavailable
         }
         // Who tries again finds out what became of the graph.

@@ -1,10 +1,10 @@
 //! The memory that the operators and the changes of an execution take.
 
 use retrograph_admission::Reservation;
-use retrograph_graph::GraphError;
+use retrograph_errors::ErrorCode;
 
 use super::{Context, Limits};
-use crate::base::error::QueryError;
+use crate::base::error::{QueryError, RuntimeError};
 use crate::exec::caches::Memo;
 
 /// The memo takes this part at most of the memory that the query has left.
@@ -152,10 +152,11 @@ impl Context<'_> {
                 writer.transaction.name_actor(&caller.actor);
             }
             reservation.cover_disk(staged as usize).map_err(|over| {
-                GraphError::Staging(format!(
-                    "the limit `stagedBytes` of {} ({} bytes) is used up",
+                let message = format!(
+                    "the transaction cannot be staged, because the limit `stagedBytes` of {} ({} bytes) is used up",
                     over.whose, over.bytes_max
-                ))
+                );
+                RuntimeError::argument(message).with_code(ErrorCode::OutOfMemory)
             })?;
         }
         if bytes > Reservation::FREE_BYTES {
