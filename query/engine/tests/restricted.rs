@@ -402,6 +402,38 @@ fn a_new_policy_holds_for_the_next_statement_of_an_open_transaction() {
 }
 
 #[test]
+fn what_was_written_before_a_denial_is_not_committed_after_it() {
+    let hides = Visibility {
+        traverse: !label("Informant"),
+        ..Visibility::unrestricted()
+    };
+    let denies = Visibility {
+        create: Predicate::FALSE,
+        ..Visibility::unrestricted()
+    };
+    for (policy, commits) in [(hides, true), (denies, false)] {
+        let case = Case::new(analyst());
+        case.caller.0.lock().take();
+        let transaction = case.engine.begin(&case.graph, case.options()).unwrap();
+        let run = |text| {
+            case.engine
+                .run_in(
+                    &transaction,
+                    text,
+                    &Parameters::new(),
+                    &RunOptions::default(),
+                    &mut Collected::default(),
+                )
+                .unwrap()
+        };
+        run("CREATE (:Note)");
+        *case.caller.0.lock() = Some(Arc::new(policy));
+        run("MATCH (n) RETURN count(n)");
+        assert_eq!(transaction.commit().is_ok(), commits);
+    }
+}
+
+#[test]
 fn a_transaction_conflicts_with_a_commit_that_hides_what_it_read() {
     let case = Case::new(analyst());
     let transaction = case.engine.begin(&case.graph, case.options()).unwrap();

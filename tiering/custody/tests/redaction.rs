@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
+use retrograph_engine::{Collected, Parameters, RunOptions};
 use retrograph_graph::ids::Version;
 use retrograph_graph::kv::MemoryStore;
 use retrograph_graph::value::Value;
@@ -240,6 +241,28 @@ fn every_restore_applies_the_erasure_and_a_prune_makes_it_final() {
             .iter()
             .all(|file| !graph.has_removed_rows(file).unwrap())
     );
+}
+
+#[test]
+fn an_open_transaction_does_not_read_the_value_from_its_own_writes() {
+    let site = with_plain_people();
+    let (engine, options) = (site.database.engine(), RunOptions::default());
+    let transaction = engine
+        .begin(&site.database.graph("g").unwrap(), options.clone())
+        .unwrap();
+    let run = |text| {
+        engine.run_in(
+            &transaction,
+            text,
+            &Parameters::new(),
+            &options,
+            &mut Collected::default(),
+        )
+    };
+    run("MATCH (p:Person) SET p.seen = false").unwrap();
+    site.redact();
+    let error = run("MATCH (p:Person) RETURN p.name").map(drop).unwrap_err();
+    assert!(error.to_string().contains("erasure"), "{error}");
 }
 
 #[test]

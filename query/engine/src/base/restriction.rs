@@ -68,6 +68,34 @@ impl Restriction {
             }
         }
     }
+
+    /// Fails if the policies have changed what a caller may write since changes were made under this restriction. The changes were
+    /// judged as they were made, so the transaction has to run again.
+    pub(crate) fn check_unchanged(
+        &self,
+        authorizer: Option<&dyn Authorizer>,
+    ) -> Result<(), QueryError> {
+        let now = Self::of(authorizer, &ViewRequest::WRITING)?;
+        let Some(rights) = now.visibility.as_deref() else {
+            return Ok(());
+        };
+        // The same policies can decide otherwise a moment later, because they can read the clock.
+        let unrestricted = Visibility::unrestricted();
+        let is_same = match self.visibility.as_deref() {
+            Some(before) => now.epoch == self.epoch || allow_same_writes(before, rights),
+            None => allow_same_writes(&unrestricted, rights),
+        };
+        let reason = "your rights to write have changed while the transaction ran, so nothing was written; run it again";
+        is_same
+            .then_some(())
+            .ok_or_else(|| Refusal::Undecided(reason.to_owned()).into())
+    }
+}
+
+fn allow_same_writes(one: &Visibility, other: &Visibility) -> bool {
+    let [one, other] =
+        [one, other].map(|it| (&it.create, &it.delete, &it.set_property, &it.set_labels));
+    one == other
 }
 
 /// The version whose attributes count as the latest for a view. It has to be taken before the visibility is asked for, so

@@ -121,6 +121,8 @@ pub struct OpenTransaction {
     is_version_told: AtomicBool,
     /// Whether a statement with columns has ended after something was written.
     has_shown_writes: AtomicBool,
+    /// The restrictions under which its statements have written.
+    written_under: Mutex<Vec<Restriction>>,
     contended: Arc<Contended>,
 }
 
@@ -155,6 +157,17 @@ impl OpenTransaction {
     #[must_use]
     pub fn has_written(&self) -> bool {
         !self.accesses.lock().is_empty()
+    }
+
+    fn note_written_under(&self, restriction: Restriction) {
+        let mut all = self.written_under.lock();
+        let is_known = |last: &Restriction| {
+            last.epoch == restriction.epoch
+                && last.visibility.is_some() == restriction.visibility.is_some()
+        };
+        if !all.last().is_some_and(is_known) {
+            all.push(restriction);
+        }
     }
 
     /// The version that its statements read, once the first has run.
@@ -202,6 +215,9 @@ impl OpenTransaction {
             if let Some(authorizer) = &options.authorizer {
                 for access in self.accesses.into_inner() {
                     authorizer.authorize(&RequiredPrivileges::only(access))?;
+                }
+                for restriction in self.written_under.into_inner() {
+                    restriction.check_unchanged(Some(&**authorizer))?;
                 }
             }
             match self.inner {
@@ -547,6 +563,7 @@ impl Engine {
             opening: Mutex::default(),
             is_version_told: AtomicBool::new(false),
             has_shown_writes: AtomicBool::new(false),
+            written_under: Mutex::default(),
             contended: Arc::clone(&self.contended),
         })
     }

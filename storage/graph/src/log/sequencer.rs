@@ -171,6 +171,11 @@ impl Leader {
         are_listed.then(|| order.after(view).cloned().collect())
     }
 
+    /// Fails if a redaction has removed values since a view.
+    pub fn check_redactions(&self, view: Version) -> Result<(), CommitError> {
+        self.order.lock().check_redactions(view)
+    }
+
     /// Certifies a transaction and puts it into the log; waits until it is applied.
     pub fn commit(&self, graph: &Graph, proposal: Proposal) -> Result<Committed, CommitError> {
         let token = proposal.info.token;
@@ -387,14 +392,23 @@ impl Order {
         }
     }
 
+    fn check_redactions(&self, view: Version) -> Result<(), CommitError> {
+        match view < self.last_redaction {
+            true => Err(Self::lost_to_redaction(self.last_redaction)),
+            false => Ok(()),
+        }
+    }
+
+    fn lost_to_redaction(version: Version) -> CommitError {
+        let what = "the values that an erasure has removed".to_owned();
+        CommitError::Conflict { version, what }
+    }
+
     /// Fails if a redaction has dropped the pieces of a staged transaction.
     pub(super) fn check_stage(&self, stage: u64) -> Result<(), CommitError> {
         match self.stages.contains(&stage) {
             true => Ok(()),
-            false => Err(CommitError::Conflict {
-                version: self.last_version,
-                what: "the values that an erasure has removed".to_owned(),
-            }),
+            false => Err(Self::lost_to_redaction(self.last_version)),
         }
     }
 
@@ -440,11 +454,8 @@ impl Order {
     /// the last commit that did it, on its way or not: whoever runs again has to see that one.
     fn certify(&mut self, proposal: &Proposal) -> Result<(), CommitError> {
         // A bulk batch only creates elements.
-        if proposal.view < self.last_redaction && !matches!(proposal.body, Body::Ingest { .. }) {
-            return Err(CommitError::Conflict {
-                version: self.last_redaction,
-                what: "the values that an erasure has removed".to_owned(),
-            });
+        if !matches!(proposal.body, Body::Ingest { .. }) {
+            self.check_redactions(proposal.view)?;
         }
         for recent in self.after(proposal.view).rev() {
             if proposal.ahead.binary_search(&recent.version).is_ok() {

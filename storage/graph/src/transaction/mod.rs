@@ -15,7 +15,7 @@ use self::footprint::{Footprint, fact};
 use self::guard::Guard;
 use self::new_tokens::OwnTokens;
 use self::overlay::{ElementWrites, KeySet, Overlay, OverlayLock, Seen, size_of_state};
-use crate::error::GraphError;
+use crate::error::{CommitError, GraphError};
 use crate::graph::Graph;
 use crate::ids::{ElementId, KeyId, LabelId, SystemTime, TypeId, Version};
 use crate::log::leadership::Leader;
@@ -399,6 +399,24 @@ impl Transaction {
     #[must_use]
     pub fn has_writes(&self) -> bool {
         self.state.has_writes() || !self.state.schema.lock().is_empty()
+    }
+
+    /// Checks that it can still be read. Its writes hold copies of whole elements, which a redaction does not reach.
+    ///
+    /// # Errors
+    /// It has written, and values have been erased since its view or may have been. It could not commit either.
+    pub fn check_redactions(&self) -> std::result::Result<(), CommitError> {
+        let TransactionState {
+            graph,
+            leader,
+            view,
+            ..
+        } = &*self.state;
+        match leader.as_ref().filter(|_| self.state.has_writes()) {
+            Some(leader) if leader.is_leading() => leader.check_redactions(*view),
+            Some(leader) => leader.check_commit(graph, *view),
+            None => Ok(()),
+        }
     }
 
     /// Whether it has created an element.

@@ -247,7 +247,12 @@ impl Run<'_> {
                     writes: transaction.has_written(),
                     past: None,
                 };
-                inner.restrict(self.admit(inner.view(), &request)?.visibility);
+                inner.check_redactions()?;
+                let admitted = self.admit(inner.view(), &request)?;
+                inner.restrict(admitted.visibility.clone());
+                if !is_reading {
+                    transaction.note_written_under(admitted);
+                }
                 inner.trace(self.options.subjects.clone());
                 self.restriction.lock().present = Some(inner.view());
                 if let Some(outcome) =
@@ -509,10 +514,8 @@ impl Run<'_> {
         if options.spares_past {
             transaction.spare_past();
         }
-        let visibility = self
-            .admit(transaction.view(), &ViewRequest::WRITING)?
-            .visibility;
-        transaction.restrict(visibility.clone());
+        let admitted = self.admit(transaction.view(), &ViewRequest::WRITING)?;
+        transaction.restrict(admitted.visibility.clone());
         transaction.trace(options.subjects.clone());
         let reservation = self.limits.account.reservation();
         let limit_bytes = self.limits.memory_bytes_max;
@@ -561,6 +564,7 @@ impl Run<'_> {
         {
             let required = RequiredPrivileges::only(self.prepared.plan.access);
             self.limits.wait(|| authorizer.authorize(&required))??;
+            admitted.check_unchanged(Some(&**authorizer))?;
         }
         let ticket = self.limits.account.ticket();
         if let Some(ticket) = ticket {
@@ -584,7 +588,7 @@ impl Run<'_> {
                 .read_at(committed.version)?
                 .traced(options.subjects.clone());
             outcome.views.reads[0] =
-                restriction::apply(read, visibility.as_deref(), committed.version)?;
+                restriction::apply(read, admitted.visibility.as_deref(), committed.version)?;
             held.drain(|rows| {
                 for row in rows {
                     if sink.row(row, &outcome.views)? == Control::Stop {

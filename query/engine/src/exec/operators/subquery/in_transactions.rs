@@ -194,8 +194,8 @@ impl TransactionsState {
         let mut attempts = graph.attempts(HONOURED_MAX);
         loop {
             let transaction = attempts.begin(graph, commits.isolation);
-            transaction
-                .restrict(Restriction::of(commits.authorizer, &ViewRequest::WRITING)?.visibility);
+            let admitted = Restriction::of(commits.authorizer, &ViewRequest::WRITING)?;
+            transaction.restrict(admitted.visibility.clone());
             transaction.trace(commits.subjects.cloned());
             let reservation = context.reservation();
             let mut inner = context.for_transaction(&transaction, &reservation);
@@ -219,6 +219,7 @@ impl TransactionsState {
                 transaction.rollback();
                 return Err(refusal.into());
             }
+            admitted.check_unchanged(commits.authorizer)?;
             // While it waits for the disk, others run.
             let info = commits.commit.clone();
             let is_over = || context.check_limits().is_err();
